@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, ShrinkOptions, SweepOptions, shrink, sweep};
 use rebound_sim::scenario::{self, Plan};
 
@@ -34,7 +34,7 @@ fn twenty_seeds(criterion: &mut Criterion) {
 /// One finding, down to the smallest run that shows it; the throughput is runs that were tried.
 fn one_finding(criterion: &mut Criterion) {
     let plan = plan();
-    let case = Case {
+    let case = RunSpec {
         behaviour: plan.behaviour,
         plan,
         seed: 0,

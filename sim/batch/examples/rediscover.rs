@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use rebound_batch::available_threads;
-use rebound_batch::rediscover::{Hazard, Known, Quarry, median, rediscover};
+use rebound_batch::rediscover::{Hazard, SearchBenchmark, SearchTarget, median, rediscover};
 use rebound_batch::swarm::Guide;
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, behaviour_named, load};
@@ -56,11 +56,11 @@ struct Row {
 
 /// What is to be found, with a row for each thing.
 #[derive(Default)]
-struct Wanted(Vec<(Quarry, Vec<Row>)>);
+struct Wanted(Vec<(SearchBenchmark, Vec<Row>)>);
 
 fn main() -> Result<ExitCode> {
     // Broken models panic, and are meant to.
-    rebound_batch::guard::note_panics(false);
+    rebound_batch::panics::install_hook(false);
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match &arguments[..] {
         [file] if file != "--check" => {
@@ -103,7 +103,7 @@ impl Wanted {
             // What is a defect in one version was the rule in an earlier one.
             for sound in ["8.0.1", "9.1"] {
                 if let Some(broken) = behaviour_named(sound)?.broken_by(defect) {
-                    wanted.row(ground, sound, Known::Broken(broken), defect.name())?;
+                    wanted.row(ground, sound, SearchTarget::Broken(broken), defect.name())?;
                     break;
                 }
             }
@@ -131,22 +131,29 @@ impl Wanted {
             (None, Some(_)) => SENTINEL,
             (None, None) => STANDALONE,
         };
-        let known = Known::Hazard(Hazard::of(&plan, check, cause));
+        let known = SearchTarget::Hazard(Hazard::of(&plan, check, cause));
         let row = self.row(ground, behaviour, known, &format!("{check}, {cause}"))?;
         row.scenarios.push(name.to_owned());
         Ok(())
     }
 
     /// The row of a thing, which is added if it is new.
-    fn row(&mut self, ground: Ground, under: &str, known: Known, what: &str) -> Result<&mut Row> {
+    fn row(
+        &mut self,
+        ground: Ground,
+        under: &str,
+        known: SearchTarget,
+        what: &str,
+    ) -> Result<&mut Row> {
         let (searched, most) = ground;
-        let new = Quarry {
+        let new = SearchBenchmark {
             plan: Arc::new(scenario(searched)?),
             behaviour: behaviour_named(under)?,
             known: Vec::new(),
             most,
         };
-        let is_same = |one: &Quarry| one.plan.name == searched && one.behaviour == new.behaviour;
+        let is_same =
+            |one: &SearchBenchmark| one.plan.name == searched && one.behaviour == new.behaviour;
         let place = self.0.iter().position(|(one, _)| is_same(one));
         let place = place.unwrap_or_else(|| {
             self.0.push((new, Vec::new()));

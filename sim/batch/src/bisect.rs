@@ -11,10 +11,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::guard::guard_seed;
-use crate::pool::{Order, Pool};
+use crate::panics::catch_run_panic;
+use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
-use crate::shrink::chosen;
+use crate::shrink::select_finding;
+
+#[doc(hidden)]
+pub use crate::compat::bisect::*;
 
 /// The options of [`bisect`].
 #[derive(Clone, Debug)]
@@ -42,24 +45,24 @@ pub struct BisectReport {
     /// The scenario's name.
     pub scenario: String,
     /// The starting behaviour, and how many of its runs have the finding.
-    pub under: Tried,
+    pub under: BehaviourRuns,
     /// The number of seeds run under each behaviour.
     pub seeds: u64,
     /// The finding's signature. Missing if no run has a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub same: Option<Same>,
     /// The result for each server version, oldest first.
-    pub versions: Vec<Tried>,
+    pub versions: Vec<BehaviourRuns>,
     /// The pairs of adjacent versions of which only one has the finding.
-    pub turns: Vec<Turned>,
+    pub turns: Vec<VersionBoundary>,
     /// The result for the starting behaviour with each applicable remedy added on its own.
-    pub remedies: Vec<Tried>,
+    pub remedies: Vec<BehaviourRuns>,
 }
 
 /// The frequency of a finding under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Tried {
+#[serde(rename = "Tried", deny_unknown_fields)]
+pub struct BehaviourRuns {
     /// The behaviour's name.
     pub behaviour: String,
     /// The number of runs that have the finding.
@@ -70,20 +73,20 @@ pub struct Tried {
 
 /// Two adjacent versions of which only one has the finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Turned {
+#[serde(rename = "Turned", deny_unknown_fields)]
+pub struct VersionBoundary {
     /// The version that has the finding.
     pub with: String,
     /// The version that does not.
     pub without: String,
     /// The rules in which they differ.
-    pub rules: Vec<RuleTried>,
+    pub rules: Vec<RuleSwap>,
 }
 
 /// The effect of swapping one rule between two adjacent versions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RuleTried {
+#[serde(rename = "RuleTried", deny_unknown_fields)]
+pub struct RuleSwap {
     /// The rule's name, such as `while_in_progress`.
     pub rule: String,
     /// The rule's value in the version that has the finding.
@@ -111,29 +114,29 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let seeds = || options.seeds.0.clone();
     let runner = || Runner::new(Arc::clone(&options.plan), options.behaviour);
     let own = |runner: &mut Runner, seed| {
-        guard_seed(&options.plan, options.behaviour, seed, || {
+        catch_run_panic(&options.plan, options.behaviour, seed, || {
             runner.run(seed, &mut NoTrace)
         })
     };
-    let pool = Pool::new(options.threads, Order::OfJobs);
+    let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let own: Vec<RunReport> = pool.results(seeds(), runner, own)?;
-    let meant = |report| chosen(report, options.check).ok();
-    let same = own.iter().find_map(meant).map(Same::of);
-    let search = Search {
+    let select = |report| select_finding(report, options.check).ok();
+    let same = own.iter().find_map(select).map(Same::of);
+    let bisection = Bisection {
         options,
         pool,
         same: same.as_ref(),
     };
-    let under = search.counted(options.behaviour, &own);
+    let under = bisection.count_runs(options.behaviour, &own);
     let (versions, turns, remedies) = match same {
         None => Default::default(),
         Some(_) => {
             let all: Vec<&Behaviour> = (BEHAVIOURS.iter())
                 .filter(|behaviour| behaviour.remedies == Remedies::NONE)
                 .collect();
-            let versions = search.try_all(&all)?;
-            let turns = search.turns(&all, &versions)?;
-            (versions, turns, search.remedies()?)
+            let versions = bisection.try_all(&all)?;
+            let turns = bisection.find_boundaries(&all, &versions)?;
+            (versions, turns, bisection.try_remedies()?)
         }
     };
     Ok(BisectReport {
@@ -149,44 +152,45 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
 }
 
 /// The context for counting one finding under several behaviours.
-struct Search<'a> {
+struct Bisection<'a> {
     options: &'a BisectOptions,
     pool: Pool,
     same: Option<&'a Same>,
 }
 
-impl Search<'_> {
+impl Bisection<'_> {
     /// Counts the `reports` that have the finding.
-    fn counted(&self, behaviour: &Behaviour, reports: &[RunReport]) -> Tried {
+    fn count_runs(&self, behaviour: &Behaviour, reports: &[RunReport]) -> BehaviourRuns {
         let has = |report: &&RunReport| self.same.is_some_and(|same| same.find(report).is_some());
         let stopped = |report: &&RunReport| report.verdict == Verdict::Inconclusive;
-        Tried {
+        BehaviourRuns {
             behaviour: behaviour.name.to_owned(),
             runs: reports.iter().filter(has).count() as u64,
             inconclusive: reports.iter().filter(stopped).count() as u64,
         }
     }
 
-    fn try_all(&self, behaviours: &[&'static Behaviour]) -> Result<Vec<Tried>, Error> {
+    fn try_all(&self, behaviours: &[&'static Behaviour]) -> Result<Vec<BehaviourRuns>, Error> {
         let plan = &self.options.plan;
         let work = |(): &mut (), behaviour: &&'static Behaviour| {
             let mut runner = Runner::new(Arc::clone(plan), behaviour);
             let seeds = self.options.seeds.0.clone();
-            let reports = seeds
-                .map(|seed| guard_seed(plan, behaviour, seed, || runner.run(seed, &mut NoTrace)));
+            let reports = seeds.map(|seed| {
+                catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))
+            });
             let reports = reports.collect::<Result<Vec<_>, Error>>()?;
-            Ok(self.counted(behaviour, &reports))
+            Ok(self.count_runs(behaviour, &reports))
         };
         self.pool.results(behaviours, || (), work)
     }
 
     /// Finds the adjacent versions of which only one has the finding, and swaps each rule in which
     /// they differ.
-    fn turns(
+    fn find_boundaries(
         &self,
         versions: &[&'static Behaviour],
-        tried: &[Tried],
-    ) -> Result<Vec<Turned>, Error> {
+        tried: &[BehaviourRuns],
+    ) -> Result<Vec<VersionBoundary>, Error> {
         let mut turns = Vec::new();
         for (pair, tried) in versions.windows(2).zip(tried.windows(2)) {
             let (with, without) = match (tried[0].runs, tried[1].runs) {
@@ -196,16 +200,16 @@ impl Search<'_> {
                 (_, _) => continue,
             };
             let rules: Vec<&Rule> = Rule::between(with, without).collect();
-            let crossed: Vec<&Behaviour> = (rules.iter())
+            let swapped: Vec<&Behaviour> = (rules.iter())
                 .flat_map(|rule| [rule.of_other(with, without), rule.of_other(without, with)])
                 .collect();
-            let tried = self.try_all(&crossed)?;
+            let tried = self.try_all(&swapped)?;
             let rules = rules.iter().zip(tried.chunks_exact(2));
-            turns.push(Turned {
+            turns.push(VersionBoundary {
                 with: with.name.to_owned(),
                 without: without.name.to_owned(),
                 rules: rules
-                    .map(|(rule, tried)| RuleTried {
+                    .map(|(rule, tried)| RuleSwap {
                         rule: rule.name.to_owned(),
                         with: (rule.value)(with),
                         without: (rule.value)(without),
@@ -219,7 +223,7 @@ impl Search<'_> {
     }
 
     /// Tries the starting behaviour with each applicable remedy.
-    fn remedies(&self) -> Result<Vec<Tried>, Error> {
+    fn try_remedies(&self) -> Result<Vec<BehaviourRuns>, Error> {
         let own = self.options.behaviour;
         let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());
         let with: Vec<&Behaviour> = (own.open_to().iter())

@@ -20,7 +20,7 @@ impl FileError {
     }
 
     /// Returns the error for a failure to create or replace `path`.
-    fn cannot_make(path: &Path, error: &std::io::Error) -> FileError {
+    fn cannot_create(path: &Path, error: &std::io::Error) -> FileError {
         let folder = path.parent();
         let folder = folder.filter(|folder| !folder.as_os_str().is_empty() && !folder.exists());
         match folder {
@@ -48,18 +48,20 @@ fn folder(path: &Path) -> PathBuf {
 }
 
 /// The prefix and suffix of temporary files.
-const UNFINISHED: (&str, &str) = (".rebound-", ".unfinished");
+const TEMPORARY_AFFIXES: (&str, &str) = (".rebound-", ".unfinished");
 
 /// Creates a temporary file next to `path`, with the permissions of an ordinary new file, and
 /// removes those that killed processes left behind.
 ///
 /// The file is locked. The kernel releases the lock however the writer ends, so an unlocked
 /// temporary file is known to be abandoned.
-fn beside(path: &Path) -> std::io::Result<tempfile::NamedTempFile> {
+fn create_temporary(path: &Path) -> std::io::Result<tempfile::NamedTempFile> {
     let folder = folder(path);
     remove_abandoned(&folder);
     let mut builder = tempfile::Builder::new();
-    builder.prefix(UNFINISHED.0).suffix(UNFINISHED.1);
+    builder
+        .prefix(TEMPORARY_AFFIXES.0)
+        .suffix(TEMPORARY_AFFIXES.1);
     #[cfg(unix)]
     {
         use std::os::unix::fs::PermissionsExt;
@@ -85,7 +87,8 @@ fn remove_abandoned(folder: &Path) {
     for entry in entries.flatten() {
         let name = entry.file_name();
         let name = name.to_string_lossy();
-        let unfinished = name.starts_with(UNFINISHED.0) && name.ends_with(UNFINISHED.1);
+        let unfinished =
+            name.starts_with(TEMPORARY_AFFIXES.0) && name.ends_with(TEMPORARY_AFFIXES.1);
         if !unfinished || !entry.file_type().is_ok_and(|kind| kind.is_file()) {
             continue;
         }
@@ -107,13 +110,13 @@ fn is_device(path: &Path) -> bool {
 }
 
 /// Resolves symbolic links, so that a write replaces the target and not the link.
-fn followed(path: &Path) -> PathBuf {
+fn resolve_links(path: &Path) -> PathBuf {
     std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())
 }
 
 /// Returns whether two paths refer to the same file, which need not exist yet.
 pub fn are_same(one: &Path, other: &Path) -> bool {
-    let whole = |path: &Path| std::path::absolute(followed(path)).ok();
+    let whole = |path: &Path| std::path::absolute(resolve_links(path)).ok();
     one == other || whole(one).is_some_and(|one| Some(one) == whole(other))
 }
 
@@ -122,7 +125,7 @@ pub fn are_same(one: &Path, other: &Path) -> bool {
 /// # Errors
 /// If the file cannot be written. Its previous contents are then intact.
 pub fn write(path: &Path, contents: &[u8]) -> Result<(), FileError> {
-    let failed = |error: std::io::Error| FileError::cannot_make(path, &error);
+    let failed = |error: std::io::Error| FileError::cannot_create(path, &error);
     if path.is_dir() {
         return Err(failed(std::io::ErrorKind::IsADirectory.into()));
     }
@@ -132,8 +135,8 @@ pub fn write(path: &Path, contents: &[u8]) -> Result<(), FileError> {
             .and_then(|mut device| device.write_all(contents))
             .map_err(failed);
     }
-    let path = followed(path);
-    let mut file = beside(&path).map_err(failed)?;
+    let path = resolve_links(path);
+    let mut file = create_temporary(&path).map_err(failed)?;
     file.write_all(contents).map_err(failed)?;
     file.as_file().sync_all().map_err(failed)?;
     file.persist(&path).map_err(|error| failed(error.error))?;
@@ -163,10 +166,10 @@ pub fn probe(path: &Path) -> Result<(), FileError> {
     if is_device(path) {
         return Ok(());
     }
-    match beside(&followed(path)) {
+    match create_temporary(&resolve_links(path)) {
         Ok(_) => Ok(()),
         Err(error) if error.kind() == std::io::ErrorKind::StorageFull => Ok(()),
-        Err(error) => Err(FileError::cannot_make(path, &error)),
+        Err(error) => Err(FileError::cannot_create(path, &error)),
     }
 }
 
@@ -181,10 +184,10 @@ pub fn prepare_folder(folder: &Path) -> Result<(), FileError> {
 }
 
 /// The size limit for reading, in bytes. No schedule or checkpoint comes near it.
-const LARGEST: u64 = 256 << 20;
+const MAX_READ_BYTES: u64 = 256 << 20;
 
 /// Opens a file for reading. Unlike `File::open`, this refuses a folder.
-fn opened(path: &Path) -> Result<File, FileError> {
+fn open_file(path: &Path) -> Result<File, FileError> {
     let unreadable = |error: std::io::Error| FileError::cannot_read(path, error);
     if path.is_dir() {
         return Err(unreadable(std::io::ErrorKind::IsADirectory.into()));
@@ -198,11 +201,11 @@ fn opened(path: &Path) -> Result<File, FileError> {
 /// If the file cannot be read or exceeds 256 MB.
 pub fn read_text(path: &Path) -> Result<String, FileError> {
     let mut text = String::new();
-    let mut file = opened(path)?.take(LARGEST + 1);
+    let mut file = open_file(path)?.take(MAX_READ_BYTES + 1);
     file.read_to_string(&mut text)
         .map_err(|error| FileError::cannot_read(path, error))?;
-    if text.len() as u64 > LARGEST {
-        let why = format!("it has more than {} MB", LARGEST >> 20);
+    if text.len() as u64 > MAX_READ_BYTES {
+        let why = format!("it has more than {} MB", MAX_READ_BYTES >> 20);
         return Err(FileError::cannot_read(path, why));
     }
     Ok(text)
@@ -213,8 +216,8 @@ pub fn read_text(path: &Path) -> Result<String, FileError> {
 /// # Errors
 /// If the file cannot be read or parsed. The message says that it is not `what`.
 pub fn read_json<T: DeserializeOwned>(path: &Path, what: &str) -> Result<T, FileError> {
-    let file = opened(path)?;
-    serde_json::from_reader(BufReader::new(file.take(LARGEST))).map_err(|error| {
+    let file = open_file(path)?;
+    serde_json::from_reader(BufReader::new(file.take(MAX_READ_BYTES))).map_err(|error| {
         if error.is_io() {
             FileError::cannot_read(path, error)
         } else {
@@ -236,7 +239,7 @@ mod tests {
     fn what_a_killed_writer_left_is_removed_and_nothing_else() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = |name: &str| folder.path().join(name);
-        let living = beside(&path("state.json")).expect("a new file");
+        let living = create_temporary(&path("state.json")).expect("a new file");
         let others = ["notes", ".rebound-notes", "x.unfinished"].map(path);
         for name in &others {
             std::fs::write(name, "mine").expect("a new file");

@@ -20,32 +20,33 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-pub mod across;
+pub mod baseline;
 pub mod bisect;
 pub mod cause;
 pub mod check;
 mod checkpoint;
 pub mod compare;
+mod compat;
 mod error;
 pub mod files;
-pub mod guard;
 mod merge;
 pub mod mutate;
 mod observer;
+pub mod panics;
 pub mod pool;
 mod ranges;
 #[doc(hidden)]
 pub mod rediscover;
 
-mod room;
+mod memory_limit;
 pub mod schedule;
 mod seeds;
 mod shard;
 pub mod shrink;
 pub mod stored;
+mod summary;
 pub mod swarm;
 mod sweep;
-mod told;
 pub mod verify;
 
 pub use bisect::{BisectOptions, BisectReport, bisect};
@@ -61,4 +62,7 @@ pub use seeds::Seeds;
 pub use shard::Shard;
 pub use shrink::{ShrinkOptions, ShrinkProgress, ShrinkReport, shrink};
 pub use swarm::{SwarmOptions, swarm};
-pub use sweep::{SweepOptions, SweepProgress, Swept, sweep};
+pub use sweep::{SweepOptions, SweepProgress, SweepResult, sweep};
+
+#[doc(hidden)]
+pub use crate::compat::root::*;

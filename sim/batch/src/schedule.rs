@@ -15,8 +15,8 @@ use serde::de::IgnoredAny;
 use crate::check::RegressionFile;
 use crate::error::Error;
 use crate::files;
-use crate::guard::guard_seed;
-use crate::verify::Case;
+use crate::panics::catch_run_panic;
+use crate::verify::RunSpec;
 
 const EXPECTED: &str = "a schedule";
 
@@ -49,7 +49,7 @@ struct PositionalSchedule {
 ///
 /// # Errors
 /// If the file is in none of the formats, or has nothing that applies to `case`.
-pub fn read(path: &Path, case: &Case) -> Result<LoadedSchedule, Error> {
+pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
     let error = match files::read_json(path, EXPECTED) {
         Ok(choices) => {
             return Ok(LoadedSchedule {
@@ -83,7 +83,7 @@ pub fn read(path: &Path, case: &Case) -> Result<LoadedSchedule, Error> {
 }
 
 /// Returns the schedule of the entry with the scenario, behaviour and seed of `case`.
-fn from_regression_file(path: &Path, case: &Case) -> Result<Schedule, Error> {
+fn from_regression_file(path: &Path, case: &RunSpec) -> Result<Schedule, Error> {
     let folder = path.parent().unwrap_or(path);
     let mut entries = RegressionFile::read(path)?.into_iter().filter(|entry| {
         let behaviour = rebound_sim::scenario::behaviour_named(&entry.behaviour);
@@ -106,7 +106,7 @@ fn from_regression_file(path: &Path, case: &Case) -> Result<Schedule, Error> {
 fn convert(
     path: &Path,
     positional: PositionalSchedule,
-    case: &Case,
+    case: &RunSpec,
 ) -> Result<(Schedule, Vec<String>), Error> {
     let mut streams = BTreeMap::new();
     for (name, texts) in &positional.streams {
@@ -123,7 +123,7 @@ fn convert(
         let values = texts.iter().map(parse).collect::<Result<_, Error>>()?;
         streams.extend(interpret(name, values).map(|values| (name.clone(), values)));
     }
-    let (schedule, used) = guard_seed(&case.plan, case.behaviour, case.seed, || {
+    let (schedule, used) = catch_run_panic(&case.plan, case.behaviour, case.seed, || {
         Runner::new(Arc::clone(&case.plan), case.behaviour).import(case.seed, streams)
     })?;
     let has_values = positional.streams.values().any(|texts| !texts.is_empty());

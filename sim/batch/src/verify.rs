@@ -12,7 +12,10 @@ use rebound_sim::world::Runner;
 use rebound_view::{Filter, Run, Story};
 
 use crate::error::Error;
-use crate::guard::guard_seed;
+use crate::panics::catch_run_panic;
+
+#[doc(hidden)]
+pub use crate::compat::verify::*;
 
 /// The memory limit, in bytes, for a repetition that runs concurrently. It keeps both runs together
 /// below a gigabyte.
@@ -20,7 +23,7 @@ const MEMORY_AHEAD: u64 = 50_000_000;
 
 /// Everything that determines one run.
 #[derive(Clone)]
-pub struct Case {
+pub struct RunSpec {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The behaviour of the nodes.
@@ -31,13 +34,13 @@ pub struct Case {
     pub schedule: Option<RecordedChoices>,
 }
 
-impl Case {
+impl RunSpec {
     /// Executes the run in a fresh world.
     ///
     /// # Errors
     /// If the model panics, or no choice of the schedule applies to the run.
     pub fn run(&self, sink: &mut dyn Sink) -> Result<RunReport, Error> {
-        let report = guard_seed(&self.plan, self.behaviour, self.seed, || {
+        let report = catch_run_panic(&self.plan, self.behaviour, self.seed, || {
             let mut runner = Runner::new(Arc::clone(&self.plan), self.behaviour);
             match &self.schedule {
                 Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
@@ -83,7 +86,7 @@ impl Case {
     /// # Errors
     /// If the model panics.
     pub(crate) fn decided(&self, sink: &mut dyn Sink) -> Result<(RunReport, Vec<Decided>), Error> {
-        guard_seed(&self.plan, self.behaviour, self.seed, || {
+        catch_run_panic(&self.plan, self.behaviour, self.seed, || {
             let mut runner = Runner::new(Arc::clone(&self.plan), self.behaviour);
             runner.record(self.seed, sink)
         })
@@ -209,7 +212,7 @@ mod tests {
         let text = r#"{"name": "calm", "nodes": [{"name": "old"}],
                        "clients": [{"name": "app", "count": 10, "start": "old", "policy": "warm"}]}"#;
         let plan = Arc::new(rebound_sim::scenario::parse(text, "calm.json").expect("a scenario"));
-        let case = |seed| Case {
+        let case = |seed| RunSpec {
             plan: Arc::clone(&plan),
             behaviour: plan.behaviour,
             seed,

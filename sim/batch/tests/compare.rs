@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::{BehaviourColumn, Comparison, Measures};
+use rebound_batch::compare::{BehaviourColumn, Comparison, MetricsSink};
 use rebound_engine::Schedule;
 use rebound_sim::Runner;
 use rebound_sim::scenario::{self, Plan};
@@ -57,7 +57,7 @@ fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourColumn
         let runs: Vec<_> = runners
             .iter_mut()
             .map(|runner| {
-                let mut measures = Measures::new(&plan);
+                let mut measures = MetricsSink::new(&plan);
                 let report = runner.run(seed, &mut measures);
                 let measures = measures.finish(&report, runner);
                 (report, measures)
@@ -137,8 +137,8 @@ fn each_remedy_costs_what_the_order_of_gates_implies() {
         );
     }
     // Rules of clients: redirects by the thousand become tens, or one.
-    let guard = &of[GUARD];
-    assert!(guard.figures["longest-chain"].p50 < 60 && guard.verdicts.flagged == 12);
+    let catch_panic = &of[GUARD];
+    assert!(catch_panic.figures["longest-chain"].p50 < 60 && catch_panic.verdicts.flagged == 12);
     let epochs = &of[EPOCHS];
     assert_eq!(
         (epochs.verdicts.clean, max(epochs, "longest-chain")),

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use rebound_batch::mutate::{Mutated, Outcome};
+use rebound_batch::mutate::{MutantOutcome, ScenarioMutants};
 use rebound_batch::{Error, MutateOptions, MutateProgress, Observer, Seeds, mutate};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::Defect;
@@ -37,7 +37,7 @@ fn options(expect: &str, defects: &[Defect], threads: usize) -> MutateOptions {
     }
 }
 
-fn tried(expect: &str, defects: &[Defect], threads: usize) -> Mutated {
+fn tried(expect: &str, defects: &[Defect], threads: usize) -> ScenarioMutants {
     let report = mutate(&options(expect, defects, threads), &mut ());
     let mut scenarios = report.unwrap_or_else(|error| panic!("{error}")).scenarios;
     scenarios.remove(0)
@@ -49,7 +49,11 @@ const CLEAN: &str = r#"{"verdict": "clean", "max_chain": 1}"#;
 fn each_is_judged_alone_on_any_number_of_threads() {
     let together = tried(CLEAN, &Defect::ALL, 1);
     assert_eq!(together, tried(CLEAN, &Defect::ALL, 4));
-    for outcome in [Outcome::Noticed, Outcome::Unseen, Outcome::NotReached] {
+    for outcome in [
+        MutantOutcome::Noticed,
+        MutantOutcome::Unseen,
+        MutantOutcome::NotReached,
+    ] {
         assert!(together.with(outcome).count() > 3, "{outcome:?}");
     }
     for (place, defect) in Defect::ALL.into_iter().enumerate().step_by(7) {
@@ -62,10 +66,10 @@ fn each_is_judged_alone_on_any_number_of_threads() {
 fn what_is_expected_decides() {
     let anything = r#"{"verdict": {"share": {"least_per_mille": 0, "most_per_mille": 1000}}}"#;
     for (expect, outcome) in [
-        (CLEAN, Outcome::Noticed),
+        (CLEAN, MutantOutcome::Noticed),
         // A check notices what it finds in the broken model alone.
-        ("", Outcome::Noticed),
-        (anything, Outcome::Unseen),
+        ("", MutantOutcome::Noticed),
+        (anything, MutantOutcome::Unseen),
     ] {
         let scenario = tried(expect, &[Defect::NeverPromoted], 1);
         assert_eq!(scenario.unexpected, None);

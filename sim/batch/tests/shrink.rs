@@ -4,8 +4,8 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::shrink::Size;
-use rebound_batch::verify::Case;
+use rebound_batch::shrink::RunSize;
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{
     CauseReport, Error, Observer, ShrinkOptions, ShrinkProgress, ShrinkReport, cause, shrink,
 };
@@ -20,8 +20,8 @@ fn written(name: &str) -> Value {
     serde_json::from_str(&text.expect("a scenario")).expect("JSON")
 }
 
-fn case(scenario: &Value, behaviour: &str, seed: u64) -> Case {
-    Case {
+fn case(scenario: &Value, behaviour: &str, seed: u64) -> RunSpec {
+    RunSpec {
         plan: Arc::new(parse(&scenario.to_string(), "a.json").expect("valid")),
         behaviour: behaviour_named(behaviour).expect("a behaviour"),
         seed,
@@ -53,7 +53,7 @@ fn issue_821_is_one_client_and_one_failover() {
     let report = shrunk("handover-slow", "8.0.0-rc1", 1, 2);
     assert!(report.complete);
     assert_eq!(report.same.hops.as_deref(), Some("A B A"));
-    let Size {
+    let RunSize {
         clients,
         nodes,
         steps,

@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use memory_stats::memory_stats;
-use rebound_batch::guard::guard;
-use rebound_batch::verify::Case;
+use rebound_batch::panics::catch_panic;
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{Error, Observer, ShrinkOptions, shrink};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, parse};
@@ -194,7 +194,7 @@ fn search(
         }
         std::thread::sleep(TICK);
     }
-    guard(|| {
+    catch_panic(|| {
         for handle in handles {
             handle
                 .join()
@@ -244,7 +244,7 @@ fn counterexample(
 /// Minimises the timed run of a counterexample.
 fn smallest(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
     let plan = parse(&scenario.to_string(), "explored.json")?;
-    let case = Case {
+    let case = RunSpec {
         behaviour: plan.behaviour,
         plan: Arc::new(plan),
         seed: 1,

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use rebound_batch::guard::guard;
+use rebound_batch::panics::catch_panic;
 use rebound_engine::{Answer, ChoiceName, Duration, Schedule, Time};
 use rebound_net::{ConnId, HostId, Note as NetNote};
 use rebound_sim::Runner;
@@ -105,7 +105,7 @@ fn runner(scenario: &Value, events: u64) -> Option<Runner> {
 /// Runs with `choices`. Returns `None` if the model panics.
 fn follow(runner: &mut Runner, choices: &Schedule) -> Option<(RunReport, Log)> {
     let mut log = Log::default();
-    let report = guard(|| runner.follow(0, choices, &mut log)).ok()?;
+    let report = catch_panic(|| runner.follow(0, choices, &mut log)).ok()?;
     Some((report, log))
 }
 

@@ -2,15 +2,15 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::For;
+use crate::Backend;
 use crate::draw::Draw;
 use crate::network::ends;
-use crate::servers::{Kind, Servers};
-use crate::times::Times;
+use crate::servers::{RandomServers, Topology};
+use crate::times::PhaseTimes;
 
 /// Returns a timeline: nearly always a command that starts a failover, and some items that disturb
 /// it.
-pub(crate) fn timeline(servers: &Servers, times: Times, draw: &mut Draw) -> Value {
+pub(crate) fn timeline(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw) -> Value {
     let mut items = Vec::new();
     let mut begins = None;
     if !draw.once_in(8) {
@@ -27,7 +27,7 @@ pub(crate) fn timeline(servers: &Servers, times: Times, draw: &mut Draw) -> Valu
 }
 
 /// Returns the optional faults, for half of all scenarios.
-pub(crate) fn faults(servers: &Servers, times: Times, draw: &mut Draw) -> Option<Value> {
+pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw) -> Option<Value> {
     if draw.once_in(2) {
         return None;
     }
@@ -43,7 +43,7 @@ pub(crate) fn faults(servers: &Servers, times: Times, draw: &mut Draw) -> Option
             };
             add("chance_ppm", json!(draw.between(0, 1_000_000)));
             add("between", json!([format!("{from}ms"), format!("{to}ms")]));
-            if length != Length::None {
+            if length != DurationField::None {
                 let longest = lasts + draw.between(0, 400);
                 add(
                     "lasts",
@@ -64,7 +64,7 @@ pub(crate) fn faults(servers: &Servers, times: Times, draw: &mut Draw) -> Option
 
 /// Returns an item with a time or a trigger. If a failover `begins`, half of the timed items fall
 /// within the second around it.
-fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -> Value {
+fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &mut Draw) -> Value {
     let mut item = Map::new();
     let mut add = |name: &str, value: Value| {
         item.insert(name.to_owned(), value);
@@ -73,25 +73,28 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
         0 | 1 => {
             let (node, run) = commands(servers, draw);
             let command = json!({"command": {"node": node, "run": run}});
-            (command, Length::None)
+            (command, DurationField::None)
         }
-        2 if servers.kind == Kind::Watched => {
+        2 if servers.kind == Topology::Sentinel => {
             let ask = json!({"sentinel": {"failover": "classic"}});
             let reset = json!({"command": {"node": "sentinel/0", "run": ["SENTINEL RESET *"]}});
             match draw.between(0, 4) {
                 0 => (
                     json!({"pause": {"node": "sentinel/0"}}),
-                    Length::Field("lasts"),
+                    DurationField::Field("lasts"),
                 ),
-                1 => (json!({"crash": {"node": "sentinel/0"}}), Length::None),
-                2 => (reset, Length::None),
-                _ => (ask, Length::None),
+                1 => (
+                    json!({"crash": {"node": "sentinel/0"}}),
+                    DurationField::None,
+                ),
+                2 => (reset, DurationField::None),
+                _ => (ask, DurationField::None),
             }
         }
         _ => fault(servers, draw),
     };
     let mut lasts = draw.between(1, 500);
-    if (servers.whom, servers.kind) == (For::RealServers, Kind::Cluster) {
+    if (servers.backend, servers.kind) == (Backend::RealServers, Topology::Cluster) {
         // Long enough to exceed the node timeout, so that other nodes consider it failed.
         lasts *= 8;
     }
@@ -99,7 +102,7 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
         // A timed item must end before the healing phase.
         let most = times.faults_until - 1;
         let lasts = lasts.min(most / 2);
-        length.give(&mut action, json!(format!("{lasts}ms")));
+        length.set(&mut action, json!(format!("{lasts}ms")));
         let (mut least, mut latest) = (0, most - lasts);
         if let Some(begins) = begins.filter(|_| draw.once_in(2)) {
             least = begins.saturating_sub(400).min(latest);
@@ -107,8 +110,8 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
         }
         add("at", json!(format!("{}ms", draw.millis(least, latest))));
     } else {
-        length.give(&mut action, json!(format!("{lasts}ms")));
-        add("when", occasion(servers, draw));
+        length.set(&mut action, json!(format!("{lasts}ms")));
+        add("when", trigger(servers, draw));
         if draw.once_in(3) {
             add("after", json!(draw.span(0, times.faults_until / 3)));
         }
@@ -122,12 +125,12 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
 }
 
 /// Returns a trigger.
-fn occasion(servers: &Servers, draw: &mut Draw) -> Value {
+fn trigger(servers: &RandomServers, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let kinds = match servers.kind {
         // A cluster has no `FAILOVER` command, whose states and messages are the other triggers.
-        Kind::Cluster => 0,
-        Kind::Standalone | Kind::Watched => 3,
+        Topology::Cluster => 0,
+        Topology::Standalone | Topology::Sentinel => 3,
     };
     match draw.between(0, kinds) {
         0 => json!({"node": node, "becomes": draw.one_of(&["primary", "replica"])}),
@@ -145,17 +148,17 @@ fn occasion(servers: &Servers, draw: &mut Draw) -> Value {
 
 /// The field that holds an action's duration.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Length {
+pub(crate) enum DurationField {
     /// The action is instantaneous.
     None,
     /// The field with this name, inside the action's object.
     Field(&'static str),
 }
 
-impl Length {
+impl DurationField {
     /// Sets the duration of `action`.
-    pub(crate) fn give(self, action: &mut Value, lasts: Value) {
-        if let (Length::Field(field), Some(action)) = (self, action.as_object_mut()) {
+    pub(crate) fn set(self, action: &mut Value, lasts: Value) {
+        if let (DurationField::Field(field), Some(action)) = (self, action.as_object_mut()) {
             for fields in action.values_mut() {
                 fields[field] = lasts.clone();
             }
@@ -178,12 +181,12 @@ pub(crate) const FAULTS: [&str; 10] = [
 ];
 
 /// Returns a fault without its duration.
-fn fault(servers: &Servers, draw: &mut Draw) -> (Value, Length) {
+fn fault(servers: &RandomServers, draw: &mut Draw) -> (Value, DurationField) {
     let node = servers.node(draw);
     let ends = ends(servers, draw);
-    let kinds: &[&str] = match servers.whom {
-        For::TheModel => &FAULTS,
-        For::RealServers => &["cut", "clog", "spike", "reset", "refuse", "pause", "crash"],
+    let kinds: &[&str] = match servers.backend {
+        Backend::Model => &FAULTS,
+        Backend::RealServers => &["cut", "clog", "spike", "reset", "refuse", "pause", "crash"],
     };
     fault_of(draw.one_of(kinds), node, ends, draw)
 }
@@ -195,8 +198,8 @@ pub(crate) fn fault_of(
     node: &str,
     (from, to): (String, String),
     draw: &mut Draw,
-) -> (Value, Length) {
-    const LASTS: Length = Length::Field("lasts");
+) -> (Value, DurationField) {
+    const LASTS: DurationField = DurationField::Field("lasts");
     match kind {
         kind @ ("cut" | "clog") => {
             // Without a direction, both are affected.
@@ -215,7 +218,10 @@ pub(crate) fn fault_of(
             let loss = json!({"from": from, "to": to, "loss_ppm": draw.between(0, 500_000)});
             (json!({"loss": loss}), LASTS)
         }
-        "reset" => (json!({"reset": {"from": from, "to": to}}), Length::None),
+        "reset" => (
+            json!({"reset": {"from": from, "to": to}}),
+            DurationField::None,
+        ),
         "refuse" => (json!({"refuse": {"node": node}}), LASTS),
         "pause" => (json!({"pause": {"node": node}}), LASTS),
         "slow" => (
@@ -225,21 +231,21 @@ pub(crate) fn fault_of(
         "host_down" => (json!({"host_down": {"node": node}}), LASTS),
         _ => (
             json!({"crash": {"node": node}}),
-            Length::Field("restart_after"),
+            DurationField::Field("restart_after"),
         ),
     }
 }
 
 /// Returns a node and a command that starts a failover there.
-fn failover(servers: &Servers, draw: &mut Draw) -> (String, String) {
+fn failover(servers: &RandomServers, draw: &mut Draw) -> (String, String) {
     let target = servers.replica(draw).unwrap_or("nowhere").to_owned();
     match servers.kind {
-        Kind::Cluster => {
+        Topology::Cluster => {
             let how = draw.one_of(&["", " FORCE", " TAKEOVER"]);
             let node = servers.replica(draw).unwrap_or(servers.primary());
             (node.to_owned(), format!("CLUSTER FAILOVER{how}"))
         }
-        Kind::Standalone | Kind::Watched => {
+        Topology::Standalone | Topology::Sentinel => {
             let timeout = draw.between(1, 3_000);
             let command = match draw.between(0, 6) {
                 0 => "FAILOVER".to_owned(),
@@ -258,7 +264,7 @@ fn failover(servers: &Servers, draw: &mut Draw) -> (String, String) {
 }
 
 /// Returns a node and the commands that an operator runs there.
-fn commands(servers: &Servers, draw: &mut Draw) -> (String, Vec<String>) {
+fn commands(servers: &RandomServers, draw: &mut Draw) -> (String, Vec<String>) {
     if draw.once_in(4) {
         let (node, command) = failover(servers, draw);
         return (node, vec![command]);
@@ -291,9 +297,9 @@ fn config_set(draw: &mut Draw) -> String {
 }
 
 /// Returns a command about the topology that any node of this deployment accepts.
-fn of_the_kind(servers: &Servers, node: &str, draw: &mut Draw) -> String {
+fn topology_command(servers: &RandomServers, node: &str, draw: &mut Draw) -> String {
     match servers.kind {
-        Kind::Cluster => match draw.between(0, 5) {
+        Topology::Cluster => match draw.between(0, 5) {
             0 => "CLUSTER SLOTS".to_owned(),
             1 => format!("CLUSTER SETSLOT {} NODE {node}", draw.between(0, 16_383)),
             2 => format!("CLUSTER SETSLOT {} STABLE", draw.between(0, 16_383)),
@@ -301,7 +307,7 @@ fn of_the_kind(servers: &Servers, node: &str, draw: &mut Draw) -> String {
             4 => format!("CLUSTER FORGET {node}"),
             _ => format!("CLUSTER REPLICATE {node}"),
         },
-        Kind::Standalone | Kind::Watched => match draw.between(0, 4) {
+        Topology::Standalone | Topology::Sentinel => match draw.between(0, 4) {
             0 => "FAILOVER ABORT".to_owned(),
             1 => "REPLICAOF NO ONE".to_owned(),
             2 | 3 => format!("REPLICAOF {node} 6379"),
@@ -310,13 +316,13 @@ fn of_the_kind(servers: &Servers, node: &str, draw: &mut Draw) -> String {
     }
 }
 
-fn command(servers: &Servers, draw: &mut Draw) -> String {
+fn command(servers: &RandomServers, draw: &mut Draw) -> String {
     let ms = draw.between(1, 900);
     let key = draw.between(0, 9);
     let node = servers.node(draw);
-    let of_the_kind = of_the_kind(servers, node, draw);
+    let topology_command = topology_command(servers, node, draw);
     match draw.between(0, 15) {
-        0..5 => of_the_kind,
+        0..5 => topology_command,
         15 => config_set(draw),
         5 => format!("CLIENT PAUSE {ms} WRITE"),
         6 => format!("CLIENT PAUSE {ms}"),

@@ -4,19 +4,19 @@ use rebound_sim::client::PRESETS;
 use serde_json::{Map, Value, json};
 
 use crate::draw::Draw;
-use crate::servers::{Kind, Servers};
+use crate::servers::{RandomServers, Topology};
 
 /// Returns one to three groups of one to four clients.
-pub(crate) fn groups(servers: &Servers, draw: &mut Draw) -> Value {
+pub(crate) fn groups(servers: &RandomServers, draw: &mut Draw) -> Value {
     let groups = (0..draw.between(1, 3)).map(|place| group(place, servers, draw));
     groups.collect()
 }
 
-fn group(place: u64, servers: &Servers, draw: &mut Draw) -> Value {
-    let in_cluster = servers.kind == Kind::Cluster;
+fn group(place: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
+    let in_cluster = servers.kind == Topology::Cluster;
     let fitting = PRESETS.iter().filter(|preset| {
         let policy = preset.policy();
-        let is_watched = servers.kind == Kind::Watched;
+        let is_watched = servers.kind == Topology::Sentinel;
         policy.cluster.is_some() == in_cluster && (policy.sentinel.is_none() || is_watched)
     });
     let names: Vec<&str> = fitting.map(|preset| preset.name).collect();
@@ -43,7 +43,7 @@ fn group(place: u64, servers: &Servers, draw: &mut Draw) -> Value {
     Value::Object(group)
 }
 
-fn workload(servers: &Servers, draw: &mut Draw) -> Value {
+fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
     let mut workload = Map::new();
     let mut add = |name: &str, value: Value| {
         workload.insert(name.to_owned(), value);
@@ -69,8 +69,8 @@ fn workload(servers: &Servers, draw: &mut Draw) -> Value {
     add("keys", json!(tags * servers.keys_per_tag));
     // In a cluster the keys of one command share a slot.
     let at_once = match servers.kind {
-        Kind::Cluster => servers.keys_per_tag,
-        Kind::Standalone | Kind::Watched => tags * servers.keys_per_tag,
+        Topology::Cluster => servers.keys_per_tag,
+        Topology::Standalone | Topology::Sentinel => tags * servers.keys_per_tag,
     };
     add("mget_keys", json!(draw.between(1, at_once.min(5))));
     add("transaction_size", json!(draw.between(1, at_once.min(4))));
@@ -90,7 +90,7 @@ fn workload(servers: &Servers, draw: &mut Draw) -> Value {
     Value::Object(workload)
 }
 
-fn command(kind: Kind, draw: &mut Draw) -> &'static str {
+fn command(kind: Topology, draw: &mut Draw) -> &'static str {
     // In a cluster, pub/sub messages travel over the bus, which the model does not simulate for
     // them.
     let known = [
@@ -109,8 +109,8 @@ fn command(kind: Kind, draw: &mut Draw) -> &'static str {
         "subscribe",
     ];
     let usable = match kind {
-        Kind::Cluster => known.len() - 2,
-        Kind::Standalone | Kind::Watched => known.len(),
+        Topology::Cluster => known.len() - 2,
+        Topology::Standalone | Topology::Sentinel => known.len(),
     };
     draw.one_of(&known[..usable])
 }

@@ -18,6 +18,7 @@
 
 mod actions;
 mod clients;
+mod compat;
 mod draw;
 mod network;
 pub mod parts;
@@ -32,32 +33,32 @@ use serde_json::{Map, Value, json};
 pub use draw::Draw;
 pub use smallest::smallest;
 
-use servers::Servers;
-use times::Times;
+use servers::RandomServers;
+use times::PhaseTimes;
 
 /// Returns the scenario of `seed`. It is valid and small: a run takes tens of thousands of events.
 pub fn scenario(seed: u64) -> Value {
-    drawn(seed, For::TheModel)
+    generate(seed, Backend::Model)
 }
 
 /// Returns a scenario that real servers support in full. It lasts only a few seconds, because they
 /// run in real time.
 pub fn drivable(seed: u64) -> Value {
-    drawn(seed, For::RealServers)
+    generate(seed, Backend::RealServers)
 }
 
 /// The backend that a scenario is generated for.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum For {
-    TheModel,
+enum Backend {
+    Model,
     /// Only features that real servers support.
     RealServers,
 }
 
-fn drawn(seed: u64, whom: For) -> Value {
+fn generate(seed: u64, backend: Backend) -> Value {
     let draw = |part| Draw::of(seed, part);
-    let servers = Servers::draw(whom, &mut draw("servers"));
-    let times = Times::draw(&servers, &mut draw("times"));
+    let servers = RandomServers::draw(backend, &mut draw("servers"));
+    let times = PhaseTimes::draw(&servers, &mut draw("times"));
     let mut scenario = Map::new();
     scenario.insert("name".to_owned(), json!(format!("random-{seed}")));
     scenario.append(&mut servers.fields());
@@ -70,17 +71,17 @@ fn drawn(seed: u64, whom: For) -> Value {
     let timeline = actions::timeline(&servers, times, &mut draw("timeline"));
     scenario.insert("timeline".to_owned(), timeline);
     // A live run is compared with many model runs, so its faults must not depend on the seed.
-    if whom == For::TheModel
+    if backend == Backend::Model
         && let Some(faults) = actions::faults(&servers, times, &mut draw("faults"))
     {
         scenario.insert("faults".to_owned(), faults);
     }
-    scenario.append(&mut the_rest(&mut draw("rest")));
+    scenario.append(&mut check_settings(&mut draw("rest")));
     Value::Object(scenario)
 }
 
 /// Returns the tie-breaking rule and the overrides of checks.
-fn the_rest(draw: &mut Draw) -> Map<String, Value> {
+fn check_settings(draw: &mut Draw) -> Map<String, Value> {
     let mut rest = Map::new();
     if draw.once_in(3) {
         rest.insert("tie_break".to_owned(), json!("seeded"));

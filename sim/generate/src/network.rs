@@ -2,12 +2,12 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::For;
+use crate::Backend;
 use crate::draw::Draw;
-use crate::servers::{Kind, Servers};
+use crate::servers::{RandomServers, Topology};
 
 /// Returns latencies and loss rates, for half of all scenarios.
-pub(crate) fn network(servers: &Servers, draw: &mut Draw) -> Option<Value> {
+pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value> {
     if draw.once_in(2) {
         return None;
     }
@@ -15,9 +15,9 @@ pub(crate) fn network(servers: &Servers, draw: &mut Draw) -> Option<Value> {
     let mut add = |name: &str, value: Value| {
         network.insert(name.to_owned(), value);
     };
-    let for_the_model = servers.whom == For::TheModel;
+    let for_the_model = servers.backend == Backend::Model;
     if draw.once_in(2) {
-        add("latency", latency(servers.whom, draw));
+        add("latency", latency(servers.backend, draw));
     }
     if for_the_model && draw.once_in(3) {
         add("loss_ppm", json!(draw.entry(&[100, 5_000, 60_000])));
@@ -41,11 +41,13 @@ pub(crate) fn network(servers: &Servers, draw: &mut Draw) -> Option<Value> {
 }
 
 /// Returns a latency. Constant ones make events coincide, and distributions reorder them.
-fn latency(whom: For, draw: &mut Draw) -> Value {
+fn latency(backend: Backend, draw: &mut Draw) -> Value {
     let low = draw.between(1, 3_000);
     let high = low + draw.between(0, 9_000);
     match draw.between(0, 3) {
-        _ if whom == For::RealServers => json!(draw.one_of(&["500us", "2ms", "10ms", "40ms"])),
+        _ if backend == Backend::RealServers => {
+            json!(draw.one_of(&["500us", "2ms", "10ms", "40ms"]))
+        }
         0 => json!(draw.one_of(&["0", "100us", "1ms", "40ms"])),
         1 => json!({"uniform": {"low": format!("{low}us"), "high": format!("{high}us")}}),
         2 => json!({"log_normal": {"median": format!("{low}us"), "p99": format!("{high}us")}}),
@@ -56,17 +58,17 @@ fn latency(whom: For, draw: &mut Draw) -> Value {
     }
 }
 
-fn path(servers: &Servers, draw: &mut Draw) -> Value {
+fn path(servers: &RandomServers, draw: &mut Draw) -> Value {
     let (from, to) = ends(servers, draw);
     let mut path = Map::new();
     path.insert("from".to_owned(), json!(from));
     path.insert("to".to_owned(), json!(to));
-    path.insert("latency".to_owned(), latency(servers.whom, draw));
+    path.insert("latency".to_owned(), latency(servers.backend, draw));
     if draw.once_in(3) {
-        let latency = latency(servers.whom, draw);
-        let backward = match servers.whom {
-            For::TheModel => json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)}),
-            For::RealServers => json!({"latency": latency}),
+        let latency = latency(servers.backend, draw);
+        let backward = match servers.backend {
+            Backend::Model => json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)}),
+            Backend::RealServers => json!({"latency": latency}),
         };
         path.insert("backward".to_owned(), backward);
     }
@@ -74,12 +76,12 @@ fn path(servers: &Servers, draw: &mut Draw) -> Value {
 }
 
 /// Returns two host selectors that have paths between them.
-pub(crate) fn ends(servers: &Servers, draw: &mut Draw) -> (String, String) {
+pub(crate) fn ends(servers: &RandomServers, draw: &mut Draw) -> (String, String) {
     let from = match draw.between(0, 7) {
         0 => "all",
         1 => "nodes",
         2 => "clients",
-        3 if servers.kind == Kind::Watched => draw.one_of(&["sentinel", "sentinel/0"]),
+        3 if servers.kind == Topology::Sentinel => draw.one_of(&["sentinel", "sentinel/0"]),
         _ => servers.node(draw),
     };
     let to = match draw.between(0, 4) {
@@ -91,7 +93,7 @@ pub(crate) fn ends(servers: &Servers, draw: &mut Draw) -> (String, String) {
         // There is no path from a node to itself.
         return ("clients".to_owned(), to.to_owned());
     }
-    if servers.kind == Kind::Cluster && draw.once_in(3) {
+    if servers.kind == Topology::Cluster && draw.once_in(3) {
         return ("bus".to_owned(), "bus".to_owned());
     }
     (from.to_owned(), to.to_owned())

@@ -2,12 +2,15 @@
 
 use serde_json::Value;
 
-/// A path into a JSON value, from the root.
-pub type Place = Vec<Step>;
+#[doc(hidden)]
+pub use crate::compat::parts::*;
 
-/// One component of a [`Place`].
+/// A path into a JSON value, from the root.
+pub type JsonPath = Vec<PathSegment>;
+
+/// One component of a [`JsonPath`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum PathSegment {
     /// The name of an object's member.
     Member(String),
     /// The index of an array's element.
@@ -15,13 +18,15 @@ pub enum Step {
 }
 
 /// Returns the paths of all nested values, in breadth-first order.
-pub fn places(scenario: &Value) -> Vec<Place> {
-    let mut places: Vec<Place> = vec![Vec::new()];
+pub fn places(scenario: &Value) -> Vec<JsonPath> {
+    let mut places: Vec<JsonPath> = vec![Vec::new()];
     let mut next = 0;
     while let Some(place) = places.get(next).cloned() {
-        let steps: Vec<Step> = match at(scenario, &place) {
-            Some(Value::Object(members)) => members.keys().cloned().map(Step::Member).collect(),
-            Some(Value::Array(elements)) => (0..elements.len()).map(Step::Element).collect(),
+        let steps: Vec<PathSegment> = match at(scenario, &place) {
+            Some(Value::Object(members)) => {
+                members.keys().cloned().map(PathSegment::Member).collect()
+            }
+            Some(Value::Array(elements)) => (0..elements.len()).map(PathSegment::Element).collect(),
             Some(Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_)) | None => {
                 Vec::new()
             }
@@ -40,39 +45,39 @@ pub fn places(scenario: &Value) -> Vec<Place> {
 }
 
 /// Returns the value at `place`.
-pub fn at<'v>(value: &'v Value, place: &[Step]) -> Option<&'v Value> {
+pub fn at<'v>(value: &'v Value, place: &[PathSegment]) -> Option<&'v Value> {
     place.iter().try_fold(value, |value, step| match step {
-        Step::Member(name) => value.get(name),
-        Step::Element(index) => value.get(index),
+        PathSegment::Member(name) => value.get(name),
+        PathSegment::Element(index) => value.get(index),
     })
 }
 
-fn at_mut<'v>(value: &'v mut Value, place: &[Step]) -> Option<&'v mut Value> {
+fn at_mut<'v>(value: &'v mut Value, place: &[PathSegment]) -> Option<&'v mut Value> {
     place.iter().try_fold(value, |value, step| match step {
-        Step::Member(name) => value.get_mut(name),
-        Step::Element(index) => value.get_mut(index),
+        PathSegment::Member(name) => value.get_mut(name),
+        PathSegment::Element(index) => value.get_mut(index),
     })
 }
 
 /// Returns a copy of the scenario without the value at `place`.
-pub fn without(scenario: &Value, place: &[Step]) -> Value {
+pub fn without(scenario: &Value, place: &[PathSegment]) -> Value {
     let mut smaller = scenario.clone();
     if let Some((last, outside)) = place.split_last() {
         match (at_mut(&mut smaller, outside), last) {
-            (Some(Value::Object(members)), Step::Member(name)) => {
+            (Some(Value::Object(members)), PathSegment::Member(name)) => {
                 members.remove(name);
             }
-            (Some(Value::Array(elements)), Step::Element(index)) => {
+            (Some(Value::Array(elements)), PathSegment::Element(index)) => {
                 elements.remove(*index);
             }
-            (_, Step::Member(_) | Step::Element(_)) => {}
+            (_, PathSegment::Member(_) | PathSegment::Element(_)) => {}
         }
     }
     smaller
 }
 
 /// Returns a copy of the scenario with `part` at `place`, if that exists.
-pub fn with(scenario: &Value, place: &[Step], part: Value) -> Value {
+pub fn with(scenario: &Value, place: &[PathSegment], part: Value) -> Value {
     let mut other = scenario.clone();
     if let Some(old) = at_mut(&mut other, place) {
         *old = part;

@@ -3,20 +3,20 @@
 use rebound_sim::valkey::{BEHAVIOURS, Behaviour, ClientGuard};
 use serde_json::{Map, Value, json};
 
-use crate::For;
+use crate::Backend;
 use crate::draw::Draw;
 
 /// The kind of deployment.
 #[derive(Copy, Clone, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum Topology {
     Standalone,
     Cluster,
     /// Standalone servers with Sentinel.
-    Watched,
+    Sentinel,
 }
 
 /// A node. `replica_of` is the index of its primary.
-pub(crate) struct Node {
+pub(crate) struct RandomNode {
     pub(crate) name: String,
     pub(crate) replica_of: Option<usize>,
     behaviour: Option<String>,
@@ -24,10 +24,10 @@ pub(crate) struct Node {
 }
 
 /// The servers of a scenario.
-pub(crate) struct Servers {
-    pub(crate) whom: For,
-    pub(crate) kind: Kind,
-    pub(crate) nodes: Vec<Node>,
+pub(crate) struct RandomServers {
+    pub(crate) backend: Backend,
+    pub(crate) kind: Topology,
+    pub(crate) nodes: Vec<RandomNode>,
     pub(crate) keys_per_tag: u64,
     /// `None` for real servers, whose binary determines it.
     behaviour: Option<String>,
@@ -35,31 +35,31 @@ pub(crate) struct Servers {
     sentinel: Option<Value>,
 }
 
-impl Servers {
-    pub(crate) fn draw(whom: For, draw: &mut Draw) -> Servers {
-        let kind = match (whom, draw.between(0, 9)) {
-            (For::RealServers, 0..8) | (For::TheModel, 0..6) => Kind::Standalone,
-            (For::RealServers, _) | (For::TheModel, 6..8) => Kind::Cluster,
-            (For::TheModel, _) => Kind::Watched,
+impl RandomServers {
+    pub(crate) fn draw(backend: Backend, draw: &mut Draw) -> RandomServers {
+        let kind = match (backend, draw.between(0, 9)) {
+            (Backend::RealServers, 0..8) | (Backend::Model, 0..6) => Topology::Standalone,
+            (Backend::RealServers, _) | (Backend::Model, 6..8) => Topology::Cluster,
+            (Backend::Model, _) => Topology::Sentinel,
         };
         let nodes = match kind {
-            Kind::Standalone | Kind::Watched => standalone(whom, draw),
-            Kind::Cluster => cluster(whom, draw),
+            Topology::Standalone | Topology::Sentinel => standalone(backend, draw),
+            Topology::Cluster => cluster(backend, draw),
         };
-        Servers {
-            whom,
+        RandomServers {
+            backend,
             kind,
             nodes,
             keys_per_tag: draw.between(1, 4),
-            behaviour: match whom {
-                For::TheModel => Some(behaviour(draw).name.to_owned()),
-                For::RealServers => None,
+            behaviour: match backend {
+                Backend::Model => Some(behaviour(draw).name.to_owned()),
+                Backend::RealServers => None,
             },
-            config: match whom {
-                For::TheModel => config(kind, draw),
-                For::RealServers => Some(real_config(kind, draw)),
+            config: match backend {
+                Backend::Model => config(kind, draw),
+                Backend::RealServers => Some(real_config(kind, draw)),
             },
-            sentinel: (kind == Kind::Watched).then(|| sentinel(draw)),
+            sentinel: (kind == Topology::Sentinel).then(|| sentinel(draw)),
         }
     }
 
@@ -97,11 +97,11 @@ impl Servers {
         let primaries = self.nodes.iter().filter(|node| node.replica_of.is_none());
         let several = primaries.count() > 1;
         match self.kind {
-            Kind::Cluster => add("cluster", json!({"keys_per_tag": self.keys_per_tag})),
-            Kind::Standalone | Kind::Watched if several => {
+            Topology::Cluster => add("cluster", json!({"keys_per_tag": self.keys_per_tag})),
+            Topology::Standalone | Topology::Sentinel if several => {
                 add("allow_several_primaries", json!(true));
             }
-            Kind::Standalone | Kind::Watched => {}
+            Topology::Standalone | Topology::Sentinel => {}
         }
         if let Some(config) = &self.config {
             add("config", config.clone());
@@ -112,7 +112,7 @@ impl Servers {
         fields
     }
 
-    fn written(&self, node: &Node) -> Value {
+    fn written(&self, node: &RandomNode) -> Value {
         let mut written = Map::new();
         written.insert("name".to_owned(), json!(node.name));
         if let Some(primary) = node.replica_of {
@@ -131,7 +131,7 @@ impl Servers {
 
 /// Returns one to four nodes: usually a primary and its replica, sometimes a chain, rarely a second
 /// primary.
-fn standalone(whom: For, draw: &mut Draw) -> Vec<Node> {
+fn standalone(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
     let count = [1, 2, 2, 2, 2, 3, 3, 4][draw.between(0, 7) as usize];
     let above = |place: usize, draw: &mut Draw| match place {
         0 => None,
@@ -141,13 +141,15 @@ fn standalone(whom: For, draw: &mut Draw) -> Vec<Node> {
     };
     let nodes = (0..count).map(|place| {
         let replica_of = above(place, draw);
-        match whom {
-            For::TheModel => node(place, replica_of, Kind::Standalone, draw),
-            For::RealServers => Node {
+        match backend {
+            Backend::Model => node(place, replica_of, Topology::Standalone, draw),
+            Backend::RealServers => RandomNode {
                 name: format!("n{place}"),
                 replica_of,
                 behaviour: None,
-                config: draw.once_in(6).then(|| real_config(Kind::Standalone, draw)),
+                config: draw
+                    .once_in(6)
+                    .then(|| real_config(Topology::Standalone, draw)),
             },
         }
     });
@@ -155,24 +157,24 @@ fn standalone(whom: For, draw: &mut Draw) -> Vec<Node> {
 }
 
 /// Returns one to four shards with up to two replicas each, but at most eight real servers.
-fn cluster(whom: For, draw: &mut Draw) -> Vec<Node> {
-    let one = |place, replica_of, draw: &mut Draw| match whom {
-        For::TheModel => node(place, replica_of, Kind::Cluster, draw),
-        For::RealServers => Node {
+fn cluster(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
+    let one = |place, replica_of, draw: &mut Draw| match backend {
+        Backend::Model => node(place, replica_of, Topology::Cluster, draw),
+        Backend::RealServers => RandomNode {
             name: format!("n{place}"),
             replica_of,
             behaviour: None,
             config: None,
         },
     };
-    let shards = match whom {
-        For::TheModel => draw.between(1, 4),
-        For::RealServers => draw.between(2, 4),
+    let shards = match backend {
+        Backend::Model => draw.between(1, 4),
+        Backend::RealServers => draw.between(2, 4),
     } as usize;
-    let mut nodes: Vec<Node> = (0..shards).map(|place| one(place, None, draw)).collect();
+    let mut nodes: Vec<RandomNode> = (0..shards).map(|place| one(place, None, draw)).collect();
     for shard in 0..shards {
         for _ in 0..draw.between(0, 2) {
-            if whom == For::TheModel || nodes.len() < 8 {
+            if backend == Backend::Model || nodes.len() < 8 {
                 nodes.push(one(nodes.len(), Some(shard), draw));
             }
         }
@@ -180,9 +182,9 @@ fn cluster(whom: For, draw: &mut Draw) -> Vec<Node> {
     nodes
 }
 
-fn node(place: usize, replica_of: Option<usize>, kind: Kind, draw: &mut Draw) -> Node {
+fn node(place: usize, replica_of: Option<usize>, kind: Topology, draw: &mut Draw) -> RandomNode {
     let own = draw.once_in(6).then(|| behaviour(draw));
-    Node {
+    RandomNode {
         name: format!("n{place}"),
         replica_of,
         // A client-side remedy cannot be set for one node.
@@ -214,7 +216,7 @@ fn behaviour(draw: &mut Draw) -> &'static Behaviour {
 }
 
 /// A few settings that differ from Valkey's.
-fn config(kind: Kind, draw: &mut Draw) -> Option<Value> {
+fn config(kind: Topology, draw: &mut Draw) -> Option<Value> {
     let mut config = Map::new();
     for _ in 0..draw.between(0, 5).saturating_sub(2) {
         let (name, value) = match draw.between(0, 18) {
@@ -239,7 +241,9 @@ fn config(kind: Kind, draw: &mut Draw) -> Option<Value> {
                 let kept = draw.one_of(&["none", "last-sync", "everything"]);
                 ("persistence", json!(kept))
             }
-            _ if kind == Kind::Cluster => ("cluster-node-timeout", json!(draw.span(200, 2_000))),
+            _ if kind == Topology::Cluster => {
+                ("cluster-node-timeout", json!(draw.span(200, 2_000)))
+            }
             _ => ("requirepass", json!(draw.once_in(2))),
         };
         config.insert(name.to_owned(), value);
@@ -247,7 +251,7 @@ fn config(kind: Kind, draw: &mut Draw) -> Option<Value> {
     if config.contains_key("requirepass") {
         config.insert("primaryauth".to_owned(), json!(!draw.once_in(4)));
     }
-    if kind == Kind::Cluster {
+    if kind == Topology::Cluster {
         // The usual 15 s are longer than a run.
         let timeout = json!(draw.span(200, 1_500));
         config.entry("cluster-node-timeout").or_insert(timeout);
@@ -256,7 +260,7 @@ fn config(kind: Kind, draw: &mut Draw) -> Option<Value> {
 }
 
 /// A few settings that real servers take: durations in whole seconds.
-fn real_config(kind: Kind, draw: &mut Draw) -> Value {
+fn real_config(kind: Topology, draw: &mut Draw) -> Value {
     let mut config = Map::new();
     // The usual five seconds are longer than a run.
     let delay = draw.entry(&["0s", "0s", "0s", "1s"]);
@@ -279,7 +283,7 @@ fn real_config(kind: Kind, draw: &mut Draw) -> Value {
         };
         config.insert(name.to_owned(), value);
     }
-    if kind == Kind::Cluster {
+    if kind == Topology::Cluster {
         // Long enough for a busy machine not to be taken for a failure.
         let timeout = draw.between(10, 20) * 100;
         let timeout = json!(format!("{timeout}ms"));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::parts::{places, without};
+use crate::parts::{places, without};
 
 /// Removes parts of a scenario, large ones first, while it stays valid and `shows` returns `true`.
 /// Calls `shows` at most `tries` times.

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 
 use rebound_engine::{Decided, Time};
 
-use super::report::{Point, differ};
-use super::variations::{Variation, Variations};
+use super::report::{CurvePoint, differ_significantly};
+use super::variations::{Variation, VariationRunner};
 use crate::error::Error;
 
 /// The event budget for all continuations: about three seconds on two cores.
-const MOST_EVENTS: u64 = 15_000_000;
-/// The number of evenly spaced branch points. Up to `INSTANTS` are added by bisecting the steepest
+const EVENT_BUDGET: u64 = 15_000_000;
+/// The number of evenly spaced branch points. Up to `MAX_POINTS` are added by bisecting the steepest
 /// parts of the curve.
-const EVENLY: usize = 8;
-const INSTANTS: usize = 40;
+const EVEN_POINTS: usize = 8;
+const MAX_POINTS: usize = 40;
 
 #[derive(Default)]
 pub(super) struct Curve {
@@ -29,7 +29,7 @@ pub(super) struct Curve {
 }
 
 /// An interval in which the share changes significantly.
-pub(super) struct Turned<'d> {
+pub(super) struct Jump<'d> {
     pub from: Time,
     pub until: Time,
     pub before: u64,
@@ -39,8 +39,8 @@ pub(super) struct Turned<'d> {
 
 impl Curve {
     /// Samples the curve of a run that has `events` events and its finding at `found_at`.
-    pub fn of(
-        variations: &Variations,
+    pub fn sample(
+        variations: &VariationRunner,
         decided: &[Decided],
         found_at: Time,
         events: u64,
@@ -49,7 +49,7 @@ impl Curve {
         times.retain(|at| *at < found_at);
         times.push(found_at);
         times.dedup();
-        let affordable = MOST_EVENTS / (events.max(1) * INSTANTS as u64);
+        let affordable = EVENT_BUDGET / (events.max(1) * MAX_POINTS as u64);
         let mut curve = Curve {
             futures: affordable.clamp(4, 16),
             times,
@@ -59,43 +59,43 @@ impl Curve {
         let others = variations.try_all(others.collect())?;
         curve.seeds = others.into_iter().filter(|alike| *alike).count() as u64;
         let last = curve.times.len() - 1;
-        let evenly = (0..=EVENLY).map(|part| {
-            let at = Time(found_at.nanos() / EVENLY as u64 * part as u64);
+        let evenly = (0..=EVEN_POINTS).map(|part| {
+            let at = Time(found_at.nanos() / EVEN_POINTS as u64 * part as u64);
             curve.times.partition_point(|time| *time < at).min(last)
         });
         let evenly: Vec<usize> = evenly.chain([last]).collect();
-        curve.try_at(variations, &evenly)?;
-        let most = MOST_EVENTS / (events.max(1) * curve.futures);
-        while curve.alike.len() < INSTANTS.min(most as usize).max(EVENLY + 4) {
+        curve.sample_at(variations, &evenly)?;
+        let most = EVENT_BUDGET / (events.max(1) * curve.futures);
+        while curve.alike.len() < MAX_POINTS.min(most as usize).max(EVEN_POINTS + 4) {
             let Some(between) = curve.steepest() else {
                 break;
             };
-            curve.try_at(variations, &[between])?;
+            curve.sample_at(variations, &[between])?;
         }
         Ok(curve)
     }
 
-    fn try_at(&mut self, variations: &Variations, places: &[usize]) -> Result<(), Error> {
-        let mut places: Vec<usize> = places.to_vec();
-        places.sort_unstable();
-        places.dedup();
-        let futures = places.iter().flat_map(|place| {
-            let at = self.times[*place];
-            (0..self.futures).map(move |number| Variation::Future(at, number))
+    fn sample_at(&mut self, variations: &VariationRunner, indices: &[usize]) -> Result<(), Error> {
+        let mut indices: Vec<usize> = indices.to_vec();
+        indices.sort_unstable();
+        indices.dedup();
+        let futures = indices.iter().flat_map(|index| {
+            let at = self.times[*index];
+            (0..self.futures).map(move |number| Variation::Continuation(at, number))
         });
         let shown = variations.try_all(futures.collect())?;
-        for (place, shown) in places.iter().zip(shown.chunks(self.futures as usize)) {
+        for (index, shown) in indices.iter().zip(shown.chunks(self.futures as usize)) {
             let alike = shown.iter().filter(|alike| **alike).count() as u64;
-            self.alike.insert(*place, alike);
+            self.alike.insert(*index, alike);
         }
         Ok(())
     }
 
     /// Returns the adjacent points, as `(index, count)`, whose shares differ significantly.
     fn jumps(&self) -> impl Iterator<Item = ((usize, u64), (usize, u64))> {
-        let points = self.alike.iter().map(|(place, alike)| (*place, *alike));
+        let points = self.alike.iter().map(|(index, alike)| (*index, *alike));
         let pairs = points.clone().zip(points.skip(1));
-        pairs.filter(|(one, other)| differ(one.1, other.1, self.futures))
+        pairs.filter(|(one, other)| differ_significantly(one.1, other.1, self.futures))
     }
 
     /// Returns the midpoint of the steepest jump that can still be bisected.
@@ -106,14 +106,14 @@ impl Curve {
     }
 
     /// Returns the jumps in order of time, each with the random choices made during it.
-    pub fn turns<'d>(&self, decided: &'d [Decided]) -> Vec<Turned<'d>> {
+    pub fn decisive_jumps<'d>(&self, decided: &'d [Decided]) -> Vec<Jump<'d>> {
         let between = |from: Time, until: Time| {
             let choices = decided.iter();
             choices.filter(move |choice| choice.at >= from && choice.at < until)
         };
         let turns = self.jumps().map(|(one, other)| {
             let (from, until) = (self.times[one.0], self.times[other.0]);
-            Turned {
+            Jump {
                 from,
                 until,
                 before: one.1,
@@ -124,28 +124,29 @@ impl Curve {
         let at_start = self.alike.get(&0).copied().unwrap_or(self.seeds);
         // Other seeds differ from continuations at time zero only in the choices made before the
         // run starts. Those about faults are the likeliest causes, so they go first.
-        let begins = (self.futures > 0 && differ(at_start, self.seeds, self.futures)).then(|| {
-            let mut choices: Vec<&Decided> = between(Time::ZERO, Time(1)).collect();
-            choices.sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
-            Turned {
-                from: Time::ZERO,
-                until: Time::ZERO,
-                before: self.seeds,
-                after: at_start,
-                choices,
-            }
-        });
+        let begins = (self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures))
+            .then(|| {
+                let mut choices: Vec<&Decided> = between(Time::ZERO, Time(1)).collect();
+                choices.sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
+                Jump {
+                    from: Time::ZERO,
+                    until: Time::ZERO,
+                    before: self.seeds,
+                    after: at_start,
+                    choices,
+                }
+            });
         begins.into_iter().chain(turns).collect()
     }
 
     /// Returns the points, starting with the one for other seeds.
-    pub fn points(&self) -> Vec<Point> {
-        let seeds = (self.futures > 0).then_some(Point {
+    pub fn points(&self) -> Vec<CurvePoint> {
+        let seeds = (self.futures > 0).then_some(CurvePoint {
             from_ns: None,
             alike: self.seeds,
         });
-        let points = self.alike.iter().map(|(place, alike)| Point {
-            from_ns: Some(self.times[*place].nanos()),
+        let points = self.alike.iter().map(|(index, alike)| CurvePoint {
+            from_ns: Some(self.times[*index].nanos()),
             alike: *alike,
         });
         seeds.into_iter().chain(points).collect()

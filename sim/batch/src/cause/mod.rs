@@ -18,30 +18,35 @@ use rebound_sim::trace::NoTrace;
 use rebound_view::{StoryLine, choice_in_words};
 use serde_json::Value;
 
-pub use report::{CauseReport, ChoiceTried, Point, StepTried, Turn, differ};
+pub use report::{
+    CauseReport, ChoiceAblation, CurvePoint, DecisiveInterval, StepAblation, differ_significantly,
+};
 
 use crate::error::Error;
-use crate::shrink::{chosen, step_in_words};
-use crate::told;
-use crate::verify::Case;
-use curve::{Curve, Turned};
-use variations::{Variation, Variations};
+use crate::shrink::{describe_step, select_finding};
+use crate::summary;
+use crate::verify::RunSpec;
+use curve::{Curve, Jump};
+use variations::{Variation, VariationRunner};
+
+#[doc(hidden)]
+pub use crate::compat::cause::*;
 
 /// The maximum number of choices to ablate in one interval.
-const CHOICES: usize = 12;
+const MAX_ABLATIONS: usize = 12;
 
 /// Finds the root cause of the finding of `check`, or of the run's first finding. The result does
 /// not depend on the number of threads.
 ///
 /// # Errors
 /// If the run has no such finding, or the model panics.
-pub fn cause(case: &Case, check: Option<CheckId>, threads: usize) -> Result<CauseReport, Error> {
+pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<CauseReport, Error> {
     let given = case.given_choices().cloned();
-    let (report, decided) = made(case, given.as_ref())?;
-    let finding = chosen(&report, check)?;
+    let (report, decided) = run_recorded(case, given.as_ref())?;
+    let finding = select_finding(&report, check)?;
     let wanted = Same::of(finding);
     let found_at = Time::ZERO + rebound_engine::Duration::nanos(finding.at_ns);
-    let variations = Variations {
+    let variations = VariationRunner {
         plan: Arc::clone(&case.plan),
         behaviour: case.behaviour,
         seed: case.seed,
@@ -51,13 +56,15 @@ pub fn cause(case: &Case, check: Option<CheckId>, threads: usize) -> Result<Caus
     };
     let curve = match variations.given {
         Some(_) => Curve::default(),
-        None => Curve::of(&variations, &decided, found_at, report.events)?,
+        None => Curve::sample(&variations, &decided, found_at, report.events)?,
     };
-    let story = told::story(case, finding)?;
-    let turns = curve.turns(&decided);
-    let turns = turns.iter().map(|turned| turn(&variations, turned, &story));
+    let story = summary::story(case, finding)?;
+    let turns = curve.decisive_jumps(&decided);
+    let turns = turns
+        .iter()
+        .map(|jump| analyse_jump(&variations, jump, &story));
     let choices = match variations.given {
-        Some(_) => each_calm(&variations, decided.iter().take(2 * CHOICES))?,
+        Some(_) => ablate_choices(&variations, decided.iter().take(2 * MAX_ABLATIONS))?,
         None => Vec::new(),
     };
     Ok(CauseReport {
@@ -71,47 +78,60 @@ pub fn cause(case: &Case, check: Option<CheckId>, threads: usize) -> Result<Caus
         curve: curve.points(),
         turns: turns.collect::<Result<_, _>>()?,
         choices,
-        steps: each_step(&variations, &decided)?,
+        steps: ablate_steps(&variations, &decided)?,
     })
 }
 
 /// Ablates the choices of a jump, and attaches the story lines that lead up to it.
-fn turn(variations: &Variations, turned: &Turned<'_>, story: &[StoryLine]) -> Result<Turn, Error> {
-    let choices = turned.choices.iter().copied().take(CHOICES);
-    Ok(Turn {
-        from_ns: turned.from.nanos(),
-        until_ns: turned.until.nanos(),
-        before: turned.before,
-        after: turned.after,
-        choices: each_calm(variations, choices)?,
-        story: last_lines(story, turned.until),
+fn analyse_jump(
+    variations: &VariationRunner,
+    jump: &Jump<'_>,
+    story: &[StoryLine],
+) -> Result<DecisiveInterval, Error> {
+    let choices = jump.choices.iter().copied().take(MAX_ABLATIONS);
+    Ok(DecisiveInterval {
+        from_ns: jump.from.nanos(),
+        until_ns: jump.until.nanos(),
+        before: jump.before,
+        after: jump.after,
+        choices: ablate_choices(variations, choices)?,
+        story: last_lines(story, jump.until),
     })
 }
 
 /// Resets each of `choices` to its default, one at a time.
-fn each_calm<'d>(
-    variations: &Variations,
+fn ablate_choices<'d>(
+    variations: &VariationRunner,
     choices: impl Iterator<Item = &'d Decided> + Clone,
-) -> Result<Vec<ChoiceTried>, Error> {
-    let calm = choices.clone().cloned().map(Variation::Calm).collect();
+) -> Result<Vec<ChoiceAblation>, Error> {
+    let calm = choices
+        .clone()
+        .cloned()
+        .map(Variation::ResetChoice)
+        .collect();
     let survives = variations.try_all(calm)?;
-    let tried = choices.zip(survives).map(|(choice, survives)| ChoiceTried {
-        choice: choice.name.to_string(),
-        answer: choice.answer,
-        words: choice_in_words(&choice.name, choice.answer),
-        survives,
-    });
+    let tried = choices
+        .zip(survives)
+        .map(|(choice, survives)| ChoiceAblation {
+            choice: choice.name.to_string(),
+            answer: choice.answer,
+            words: choice_in_words(&choice.name, choice.answer),
+            survives,
+        });
     Ok(tried.collect())
 }
 
 /// Removes each timeline step and each randomly scheduled fault, one at a time.
-fn each_step(variations: &Variations, decided: &[Decided]) -> Result<Vec<StepTried>, Error> {
+fn ablate_steps(
+    variations: &VariationRunner,
+    decided: &[Decided],
+) -> Result<Vec<StepAblation>, Error> {
     let written = variations
         .plan
         .written
         .get("timeline")
         .and_then(Value::as_array);
-    let written = written.into_iter().flatten().map(step_in_words);
+    let written = written.into_iter().flatten().map(describe_step);
     let steps = written
         .enumerate()
         .map(|(step, words)| (words, Variation::WithoutStep(step)));
@@ -120,18 +140,21 @@ fn each_step(variations: &Variations, decided: &[Decided]) -> Result<Vec<StepTri
         .filter(|choice| choice.name.what == "happens");
     let drawn = drawn.map(|choice| {
         let words = choice_in_words(&choice.name, choice.answer);
-        (words, Variation::Calm(choice.clone()))
+        (words, Variation::ResetChoice(choice.clone()))
     });
     let (words, left_out): (Vec<String>, Vec<Variation>) = steps.chain(drawn).unzip();
     let survives = variations.try_all(left_out)?;
     let tried = words.into_iter().zip(survives);
     Ok(tried
-        .map(|(words, survives)| StepTried { words, survives })
+        .map(|(words, survives)| StepAblation { words, survives })
         .collect())
 }
 
 /// Executes the run and returns its non-default choices. Those of a `given` schedule have no time.
-fn made(case: &Case, given: Option<&Schedule>) -> Result<(RunReport, Vec<Decided>), Error> {
+fn run_recorded(
+    case: &RunSpec,
+    given: Option<&Schedule>,
+) -> Result<(RunReport, Vec<Decided>), Error> {
     let Some(given) = given else {
         return case.decided(&mut NoTrace);
     };

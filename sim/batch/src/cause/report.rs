@@ -27,19 +27,19 @@ pub struct CauseReport {
     pub futures: u64,
     /// The number of continuations that reproduce the finding, in order of time. The first point is
     /// for other seeds.
-    pub curve: Vec<Point>,
+    pub curve: Vec<CurvePoint>,
     /// The intervals in which the curve jumps, because a decisive choice was made.
-    pub turns: Vec<Turn>,
+    pub turns: Vec<DecisiveInterval>,
     /// For a run that follows a schedule: the effect of resetting each choice to its default.
-    pub choices: Vec<ChoiceTried>,
+    pub choices: Vec<ChoiceAblation>,
     /// The effect of removing each timeline step and each randomly scheduled fault.
-    pub steps: Vec<StepTried>,
+    pub steps: Vec<StepAblation>,
 }
 
 /// A point of the reproduction curve.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Point {
+#[serde(rename = "Point", deny_unknown_fields)]
+pub struct CurvePoint {
     /// The instant from which choices were drawn afresh, in nanoseconds of virtual time. Null for
     /// other seeds, which also differ in the choices made before the run starts.
     pub from_ns: Option<u64>,
@@ -49,8 +49,8 @@ pub struct Point {
 
 /// An interval of the run that contains a decisive choice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Turn {
+#[serde(rename = "Turn", deny_unknown_fields)]
+pub struct DecisiveInterval {
     /// The start, in nanoseconds of virtual time.
     pub from_ns: u64,
     /// The exclusive end, in nanoseconds of virtual time.
@@ -60,15 +60,15 @@ pub struct Turn {
     /// The number of continuations from the end that reproduce the finding.
     pub after: u64,
     /// The choices in the interval that were tested.
-    pub choices: Vec<ChoiceTried>,
+    pub choices: Vec<ChoiceAblation>,
     /// The last story lines before the end.
     pub story: Vec<StoryLine>,
 }
 
 /// The effect of resetting one random choice to its default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ChoiceTried {
+#[serde(rename = "ChoiceTried", deny_unknown_fields)]
+pub struct ChoiceAblation {
     /// The choice's name.
     pub choice: String,
     /// The value that was chosen.
@@ -81,8 +81,8 @@ pub struct ChoiceTried {
 
 /// The effect of removing one timeline step or fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct StepTried {
+#[serde(rename = "StepTried", deny_unknown_fields)]
+pub struct StepAblation {
     /// A description of the step.
     pub words: String,
     /// True if the finding remains without the step.
@@ -91,7 +91,7 @@ pub struct StepTried {
 
 /// Returns whether two counts out of `futures` continuations differ by at least a third. With so
 /// few samples, a smaller difference is noise.
-pub fn differ(one: u64, other: u64, futures: u64) -> bool {
+pub fn differ_significantly(one: u64, other: u64, futures: u64) -> bool {
     one.abs_diff(other) * 3 >= futures
 }
 
@@ -101,7 +101,7 @@ impl CauseReport {
 
     /// Returns a story line for each decisive interval.
     pub fn marks(&self) -> Vec<StoryLine> {
-        let mark = |turn: &Turn| {
+        let mark = |turn: &DecisiveInterval| {
             let decisive = turn.choices.iter().filter(|choice| !choice.survives);
             let decisive: Vec<&str> = decisive.map(|choice| choice.words.as_str()).collect();
             let what = if decisive.is_empty() {

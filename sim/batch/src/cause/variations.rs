@@ -10,7 +10,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 
 use crate::error::Error;
-use crate::pool::{Order, Pool};
+use crate::pool::{Pool, ResultOrder};
 
 /// One change to the run.
 #[derive(Clone, Debug)]
@@ -18,15 +18,15 @@ pub(super) enum Variation {
     /// Another seed.
     Seed(u64),
     /// The random continuation with this number, from this instant.
-    Future(Time, u64),
+    Continuation(Time, u64),
     /// One choice is reset to its default.
-    Calm(Decided),
+    ResetChoice(Decided),
     /// The timeline step with this index is removed.
     WithoutStep(usize),
 }
 
 /// The run to vary.
-pub(super) struct Variations {
+pub(super) struct VariationRunner {
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     pub seed: u64,
@@ -36,7 +36,7 @@ pub(super) struct Variations {
     pub threads: usize,
 }
 
-impl Variations {
+impl VariationRunner {
     /// Runs each variation and returns whether it reproduces the finding.
     pub(super) fn try_all(&self, variations: Vec<Variation>) -> Result<Vec<bool>, Error> {
         let runner = || Runner::new(Arc::clone(&self.plan), self.behaviour);
@@ -44,16 +44,16 @@ impl Variations {
             let report = self.run(runner, &variation);
             Ok(self.wanted.find(&report).is_some())
         };
-        Pool::new(self.threads, Order::OfJobs).results(variations, runner, shows)
+        Pool::new(self.threads, ResultOrder::OfJobs).results(variations, runner, shows)
     }
 
     fn run(&self, runner: &mut Runner, variation: &Variation) -> RunReport {
         match variation {
             Variation::Seed(seed) => runner.run(*seed, &mut NoTrace),
-            Variation::Future(at, number) => {
+            Variation::Continuation(at, number) => {
                 runner.with_future(self.seed, (*at, *number), &mut NoTrace)
             }
-            Variation::Calm(choice) => match &self.given {
+            Variation::ResetChoice(choice) => match &self.given {
                 None => {
                     let calm = [(choice.name.clone(), choice.calm)].into_iter().collect();
                     runner.follow_or(self.seed, &calm, Unnamed::Seeded, &mut NoTrace)

@@ -9,12 +9,12 @@ use rebound_sim::results::{CheckItem, CheckOutcome, RunReport, Verdict};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::Runner;
 
+use super::execute::TaskResult;
 use super::file::{RegressionEntry, RegressionFile};
-use super::items::{Item, What};
-use super::judge::Judged;
+use super::tasks::{CheckTask, TaskSubject};
 use crate::error::Error;
-use crate::guard::guard_seed;
-use crate::pool::{Order, Pool};
+use crate::panics::catch_run_panic;
+use crate::pool::{Pool, ResultOrder};
 
 /// The most runs spent on reducing one schedule. A schedule that is still large is stored as it is.
 const MAX_TRIALS: usize = 200;
@@ -29,13 +29,13 @@ const MAX_TRIALS: usize = 200;
 pub(super) fn bless(
     file: &Path,
     old: &[RegressionEntry],
-    items: &[Item],
-    judged: &mut [Judged],
+    items: &[CheckTask],
+    judged: &mut [TaskResult],
     threads: usize,
 ) -> Result<Vec<CheckItem>, Error> {
     let runs = judged.iter().filter_map(|judged| judged.run.as_ref());
     let jobs: Vec<_> = old.iter().zip(items).zip(runs).collect();
-    let new = Pool::new(threads, Order::OfJobs).results(
+    let new = Pool::new(threads, ResultOrder::OfJobs).results(
         jobs,
         || (),
         |(), ((entry, item), run)| bless_entry(entry, item, run),
@@ -45,7 +45,7 @@ pub(super) fn bless(
     }
     RegressionFile::write(file, new)?;
     let mut blessed = Vec::new();
-    for Judged { item, .. } in judged.iter_mut().take(old.len()) {
+    for TaskResult { item, .. } in judged.iter_mut().take(old.len()) {
         if item.outcome != CheckOutcome::Passed {
             blessed.push(item.clone());
             item.outcome = CheckOutcome::Passed;
@@ -59,16 +59,16 @@ pub(super) fn bless(
 /// Returns the entry that expects `run`, with a schedule that reproduces its findings.
 fn bless_entry(
     old: &RegressionEntry,
-    item: &Item,
+    item: &CheckTask,
     run: &RunReport,
 ) -> Result<RegressionEntry, Error> {
     let mut entry = old.blessed(run);
     let stored = entry.schedule.take();
-    let (&What::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
+    let (&TaskSubject::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
         return Ok(entry);
     };
     let expected = entry.regression();
-    entry.schedule = guard_seed(&item.plan, item.behaviour, seed, || {
+    entry.schedule = catch_run_panic(&item.plan, item.behaviour, seed, || {
         let mut runner = Runner::new(Arc::clone(&item.plan), item.behaviour);
         let reproduces = |runner: &mut Runner, schedule: &Schedule| {
             expected.judge(&runner.follow(seed, schedule, &mut NoTrace)) != CheckOutcome::Failed

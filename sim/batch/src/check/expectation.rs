@@ -6,7 +6,7 @@ use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
-pub(crate) fn judged_by(mut expectation: Expectation, seeds: u64) -> Expectation {
+pub(crate) fn relax_for(mut expectation: Expectation, seeds: u64) -> Expectation {
     if seeds < CheckOptions::SEEDS_PER_SCENARIO {
         expectation.min_max_chain = None;
         if let ExpectedVerdict::Share { least, most } = &mut expectation.verdict {
@@ -83,22 +83,22 @@ impl<'a> ExpectationTally<'a> {
         let has = |check: CheckId| run.found().any(|name| name == check.name());
         for check in &self.expectation.findings {
             if run.verdict == Verdict::Flagged && !has(*check) {
-                self.object(seed, format!("no finding of {}", check.name()));
+                self.add_violation(seed, format!("no finding of {}", check.name()));
             }
         }
         for check in &self.expectation.never {
             if has(*check) {
-                self.object(seed, format!("a finding of {}", check.name()));
+                self.add_violation(seed, format!("a finding of {}", check.name()));
             }
         }
         if let Some(most) = self.expectation.max_chain
             && run.hops.max_chain > u64::from(most)
         {
-            self.object(seed, format!("a chain of {} redirects", run.hops.max_chain));
+            self.add_violation(seed, format!("a chain of {} redirects", run.hops.max_chain));
         }
     }
 
-    fn object(&mut self, seed: u64, what: String) {
+    fn add_violation(&mut self, seed: u64, what: String) {
         self.culprit.get_or_insert(seed);
         if self.problems.len() < Self::NAMED {
             self.problems.push(format!("seed {seed} has {what}"));
@@ -136,7 +136,7 @@ impl<'a> ExpectationTally<'a> {
     }
 
     /// Returns whether the expectation fails regardless of further runs.
-    pub(crate) fn is_lost(&self) -> bool {
+    pub(crate) fn is_refuted_early(&self) -> bool {
         let by_verdict = match self.expectation.verdict {
             ExpectedVerdict::Clean | ExpectedVerdict::Flagged => !self.verdict_holds(),
             ExpectedVerdict::Share { .. } => false,

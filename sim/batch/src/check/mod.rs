@@ -1,11 +1,11 @@
 //! `rebound check`: regression seeds and scenario expectations.
 
 mod bless;
+mod execute;
 mod expectation;
 mod file;
-mod items;
-mod judge;
 mod location;
+mod tasks;
 
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -15,16 +15,19 @@ use rebound_sim::results::{CheckItem, CheckOutcome, CheckReport, CheckTotals, MO
 use rebound_sim::valkey::Behaviour;
 
 use crate::error::Error;
+use crate::memory_limit;
 use crate::observer::Observer;
-use crate::pool::{Collector, Order, Outcome, Pool, available_threads};
-use crate::room;
+use crate::pool::{Collector, JobOutcome, Pool, ResultOrder, available_threads};
 use file::RegressionEntry;
 
-pub(crate) use expectation::{ExpectationTally, judged_by};
+pub use execute::TaskResult;
+pub(crate) use expectation::{ExpectationTally, relax_for};
 pub use file::RegressionFile;
-pub use items::{Item, Mistake, What, regression_file, scenario_files};
-pub use judge::Judged;
-pub use location::Location;
+pub use location::FileLocation;
+pub use tasks::{CheckTask, FileProblem, TaskSubject, regression_file, scenario_files};
+
+#[doc(hidden)]
+pub use crate::compat::check::*;
 
 /// The options of [`check`].
 #[derive(Clone, Debug)]
@@ -67,11 +70,11 @@ pub struct CheckProgress {
 
 /// The result of [`check`].
 #[derive(Debug)]
-pub struct Checks {
+pub struct CheckResults {
     /// The report.
     pub report: CheckReport,
     /// Each task with its result, in the order of the report.
-    pub items: Vec<(Item, Judged)>,
+    pub items: Vec<(CheckTask, TaskResult)>,
     /// Items whose entries in `regressions.json` were rewritten, as they were judged before.
     pub blessed: Vec<CheckItem>,
 }
@@ -83,9 +86,9 @@ pub struct CheckError {
     /// The first error.
     pub error: Error,
     /// Every problem in the files, with its location.
-    pub mistakes: Vec<Mistake>,
+    pub mistakes: Vec<FileProblem>,
     /// The result of every task, if one of them could not be run.
-    pub items: Vec<(Item, Result<Judged, Error>)>,
+    pub items: Vec<(CheckTask, Result<TaskResult, Error>)>,
 }
 
 impl<E: Into<Error>> From<E> for CheckError {
@@ -106,7 +109,7 @@ impl<E: Into<Error>> From<E> for CheckError {
 pub fn check(
     options: &CheckOptions,
     observer: &mut impl Observer<CheckProgress>,
-) -> Result<Checks, CheckError> {
+) -> Result<CheckResults, CheckError> {
     run(options, None, observer)
 }
 
@@ -121,7 +124,7 @@ pub fn check_real_servers(
     options: &CheckOptions,
     servers: &'static Behaviour,
     observer: &mut impl Observer<CheckProgress>,
-) -> Result<Checks, CheckError> {
+) -> Result<CheckResults, CheckError> {
     run(options, Some(servers), observer)
 }
 
@@ -129,17 +132,19 @@ fn run(
     options: &CheckOptions,
     servers: Option<&'static Behaviour>,
     observer: &mut impl Observer<CheckProgress>,
-) -> Result<Checks, CheckError> {
+) -> Result<CheckResults, CheckError> {
     let file = regression_file(&options.folder);
     let entries = match servers {
         None => RegressionFile::read(&file)?,
         Some(_) => Vec::new(),
     };
     let regressions: Vec<_> = entries.iter().map(RegressionEntry::regression).collect();
-    let mut items = items::all(&options.folder, options.seeds_per_scenario, &regressions)?;
+    let mut items = tasks::discover(&options.folder, options.seeds_per_scenario, &regressions)?;
     items.retain_mut(|item| item.retarget(servers));
-    let rooms = items.iter().map(|item| room::worlds(&item.plan));
-    let threads = options.threads.min(rooms.min().unwrap_or(1));
+    let limits = items
+        .iter()
+        .map(|item| memory_limit::max_worlds(&item.plan));
+    let threads = options.threads.min(limits.min().unwrap_or(1));
     let judged = judge_all(&items, &entries, &file, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(CheckError {
@@ -148,14 +153,14 @@ fn run(
             items: items.into_iter().zip(judged).collect(),
         });
     }
-    let mut judged: Vec<Judged> = judged.into_iter().flatten().collect();
+    let mut judged: Vec<TaskResult> = judged.into_iter().flatten().collect();
     let blessed = if options.bless && servers.is_none() {
         bless::bless(&file, &entries, &items, &mut judged, threads)?
     } else {
         Vec::new()
     };
     let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
-    Ok(Checks {
+    Ok(CheckResults {
         report: CheckReport {
             schema: CheckReport::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
@@ -170,49 +175,49 @@ fn run(
 /// Judges items in parallel; the results are in the items' order. The first items belong to
 /// `entries`, which were read from `file`.
 fn judge_all(
-    items: &[Item],
+    items: &[CheckTask],
     entries: &[RegressionEntry],
     file: &Path,
     threads: usize,
     observer: &mut impl Observer<CheckProgress>,
-) -> Result<Vec<Result<Judged, Error>>, Error> {
-    let mut judging = Judging {
+) -> Result<Vec<Result<TaskResult, Error>>, Error> {
+    let mut collector = CheckCollector {
         judged: Vec::new(),
         of: items.len(),
         failed: Vec::new(),
         observer,
     };
     // Errors are wrapped in `Done`, so that one broken task does not stop the others.
-    Pool::new(threads, Order::OfJobs).run(
+    Pool::new(threads, ResultOrder::OfJobs).run(
         items.iter().enumerate(),
         || (),
         |(), (index, item), _| {
-            Outcome::<_, Error>::Done(match &item.what {
-                What::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
-                What::Expectation(place, seeds) => {
-                    item.judge_expectation(&item.plan.expect[*place], *seeds)
+            JobOutcome::<_, Error>::Done(match &item.what {
+                TaskSubject::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
+                TaskSubject::Expectation(index, seeds) => {
+                    item.judge_expectation(&item.plan.expect[*index], *seeds)
                 }
             })
         },
-        &mut judging,
+        &mut collector,
     )?;
-    if judging.judged.len() < items.len() {
+    if collector.judged.len() < items.len() {
         return Err(Error::Stopped);
     }
-    Ok(judging.judged)
+    Ok(collector.judged)
 }
 
 /// The collector of a running check.
-struct Judging<'a, O> {
-    judged: Vec<Result<Judged, Error>>,
+struct CheckCollector<'a, O> {
+    judged: Vec<Result<TaskResult, Error>>,
     of: usize,
     /// The failures that have not been reported to the observer yet.
     failed: Vec<CheckItem>,
     observer: &'a mut O,
 }
 
-impl<O: Observer<CheckProgress>> Collector<Result<Judged, Error>> for Judging<'_, O> {
-    fn done(&mut self, _: usize, judged: Result<Judged, Error>) {
+impl<O: Observer<CheckProgress>> Collector<Result<TaskResult, Error>> for CheckCollector<'_, O> {
+    fn done(&mut self, _: usize, judged: Result<TaskResult, Error>) {
         let failed = judged.iter().map(|judged| &judged.item);
         let failed = failed.filter(|item| item.outcome == CheckOutcome::Failed);
         self.failed.extend(failed.cloned());

@@ -4,7 +4,7 @@
 //! thousands in the next. The bootstrap assumes no distribution, and in integer arithmetic it gives
 //! the same digits on every machine.
 
-use super::report::Difference;
+use super::report::MeanDifference;
 use rebound_engine::Chooser;
 
 /// The number of bootstrap resamples.
@@ -18,7 +18,7 @@ const ENDS: (usize, usize) = (RESAMPLES / 40, RESAMPLES - 1 - RESAMPLES / 40);
 ///
 /// # Panics
 /// If the columns differ in length.
-pub(super) fn intervals(differences: &[Vec<i64>]) -> Vec<Difference> {
+pub(super) fn intervals(differences: &[Vec<i64>]) -> Vec<MeanDifference> {
     let count = differences.first().map_or(0, Vec::len);
     assert!(differences.iter().all(|column| column.len() == count));
     if count == 0 {
@@ -45,7 +45,7 @@ pub(super) fn intervals(differences: &[Vec<i64>]) -> Vec<Difference> {
         .zip(differences)
         .map(|(mut sums, column)| {
             sums.sort_unstable();
-            Difference {
+            MeanDifference {
                 mean: mean(column.iter().map(|value| i128::from(*value)).sum()),
                 low: mean(sums[ENDS.0]),
                 high: mean(sums[ENDS.1]),
@@ -61,7 +61,7 @@ mod tests {
     #[test]
     fn equal_differences_leave_no_doubt() {
         let found = intervals(&[vec![-3; 50], vec![0; 50]]);
-        let sure = |mean| Difference {
+        let sure = |mean| MeanDifference {
             mean,
             low: mean,
             high: mean,

@@ -17,15 +17,15 @@ impl HandOvers {
     pub(super) fn state(&mut self, node: NodeId, state: FailoverState, now: Time) {
         match state {
             FailoverState::InProgress => self.open.push((node, now)),
-            FailoverState::NoFailover | FailoverState::WaitForSync => self.over(node, now),
+            FailoverState::NoFailover | FailoverState::WaitForSync => self.end_at_node(node, now),
         }
     }
 
     /// Ends the hand-over of `node`, if it has one.
-    pub(super) fn over(&mut self, node: NodeId, now: Time) {
+    pub(super) fn end_at_node(&mut self, node: NodeId, now: Time) {
         let longest = &mut self.longest;
-        self.open.retain(|(whose, since)| {
-            let ends = *whose == node;
+        self.open.retain(|(owner, since)| {
+            let ends = *owner == node;
             if ends {
                 *longest = (*longest).max(now.since(*since));
             }
@@ -36,7 +36,7 @@ impl HandOvers {
     /// Ends all hand-overs at `end` and returns the longest duration.
     pub(super) fn finish(mut self, end: Time) -> Duration {
         while let Some((node, _)) = self.open.first() {
-            self.over(*node, end);
+            self.end_at_node(*node, end);
         }
         self.longest
     }
@@ -54,7 +54,7 @@ mod tests {
         hand_overs.state(NodeId(0), FailoverState::InProgress, at(10));
         hand_overs.state(NodeId(0), FailoverState::NoFailover, at(13));
         hand_overs.state(NodeId(1), FailoverState::InProgress, at(20));
-        hand_overs.over(NodeId(1), at(21));
+        hand_overs.end_at_node(NodeId(1), at(21));
         hand_overs.state(NodeId(2), FailoverState::InProgress, at(30));
         assert_eq!(hand_overs.finish(at(35)), Duration::millis(5));
     }

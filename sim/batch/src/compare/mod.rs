@@ -6,10 +6,10 @@
 //! compared in pairs, seed by seed.
 
 mod bootstrap;
-mod found;
+mod findings;
 mod hand_over;
 mod load;
-mod measures;
+mod metrics;
 
 mod postponed;
 mod report;
@@ -20,15 +20,18 @@ mod table;
 mod work;
 
 use bootstrap::RESAMPLES;
-pub use found::CheckFound;
-pub use measures::{Measures, Metric, RunMeasures, Unit};
+pub use findings::CheckFindings;
+pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
 
 pub use report::{
-    BehaviourColumn, CompareReport, Difference, IntervalMethod, ScenarioComparison, Spread,
+    BehaviourColumn, CompareReport, IntervalMethod, MeanDifference, ScenarioComparison, Spread,
 };
 pub use run::{
-    CompareOptions, CompareOutcome, CompareProgress, Compared, check_behaviours, compare,
+    CompareOptions, CompareOutcome, CompareProgress, CompareResult, check_behaviours, compare,
 };
-pub use series::{Course, Series};
+pub use series::{BinnedActivity, SeriesTally};
 pub(crate) use state::SavedComparisons;
 pub use table::{Comparison, SavedComparison};
+
+#[doc(hidden)]
+pub use crate::compat::compare::*;

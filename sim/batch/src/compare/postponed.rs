@@ -1,13 +1,13 @@
 //! The number and duration of postponed commands.
 
-use super::series::Series;
+use super::series::SeriesTally;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::NodeId;
 
 /// A command that is currently postponed.
 #[derive(Copy, Clone, Debug)]
-struct Held {
+struct PostponedCommand {
     node: NodeId,
     peer: HostId,
     since: Time,
@@ -16,7 +16,7 @@ struct Held {
 /// The postponed commands of a run.
 #[derive(Debug, Default)]
 pub(super) struct Postponed {
-    held: Vec<Held>,
+    held: Vec<PostponedCommand>,
     count: u64,
     longest: Duration,
 }
@@ -26,21 +26,32 @@ impl Postponed {
     pub(super) fn postponed(&mut self, node: NodeId, peer: HostId, now: Time) {
         self.count += 1;
         let since = now;
-        self.held.push(Held { node, peer, since });
+        self.held.push(PostponedCommand { node, peer, since });
     }
 
     /// Ends all postponements at `node`, because it re-executes the commands or its process ended.
     /// A command that is postponed again counts again.
-    pub(super) fn released(&mut self, node: NodeId, now: Time, series: &mut Series) {
+    pub(super) fn released(&mut self, node: NodeId, now: Time, series: &mut SeriesTally) {
         self.drop_held(now, series, |held| held.node == node);
     }
 
     /// Ends the postponements on a connection that closed.
-    pub(super) fn peer_gone(&mut self, node: NodeId, peer: HostId, now: Time, series: &mut Series) {
+    pub(super) fn peer_gone(
+        &mut self,
+        node: NodeId,
+        peer: HostId,
+        now: Time,
+        series: &mut SeriesTally,
+    ) {
         self.drop_held(now, series, |held| held.node == node && held.peer == peer);
     }
 
-    fn drop_held(&mut self, now: Time, series: &mut Series, gone: impl Fn(&Held) -> bool) {
+    fn drop_held(
+        &mut self,
+        now: Time,
+        series: &mut SeriesTally,
+        gone: impl Fn(&PostponedCommand) -> bool,
+    ) {
         let longest = &mut self.longest;
         self.held.retain(|held| {
             let gone = gone(held);
@@ -54,7 +65,7 @@ impl Postponed {
 
     /// Ends the remaining postponements at `end`. Returns their total number and the longest
     /// duration.
-    pub(super) fn finish(mut self, end: Time, series: &mut Series) -> (u64, Duration) {
+    pub(super) fn finish(mut self, end: Time, series: &mut SeriesTally) -> (u64, Duration) {
         self.drop_held(end, series, |_| true);
         (self.count, self.longest)
     }
@@ -72,8 +83,8 @@ mod tests {
         let mut postponed = Postponed::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(B, HostId(8), Time(10));
-        postponed.released(A, Time(30), &mut Series::default());
-        let finished = postponed.finish(Time(25), &mut Series::default());
+        postponed.released(A, Time(30), &mut SeriesTally::default());
+        let finished = postponed.finish(Time(25), &mut SeriesTally::default());
         assert_eq!(finished, (2, Duration(20)));
     }
 
@@ -82,8 +93,8 @@ mod tests {
         let mut postponed = Postponed::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(A, HostId(8), Time(20));
-        postponed.peer_gone(A, HostId(7), Time(15), &mut Series::default());
-        let finished = postponed.finish(Time(100), &mut Series::default());
+        postponed.peer_gone(A, HostId(7), Time(15), &mut SeriesTally::default());
+        let finished = postponed.finish(Time(100), &mut SeriesTally::default());
         assert_eq!(finished, (2, Duration(80)));
     }
 }

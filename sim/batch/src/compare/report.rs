@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::found::CheckFound;
-use super::series::Course;
+use super::findings::CheckFindings;
+use super::series::BinnedActivity;
 use rebound_sim::results::{GroupReport, SeedList, SeedSpan, StepSummary, Verdicts};
 
 /// The report of a comparison: `rebound compare --format json`.
@@ -86,7 +86,7 @@ pub struct BehaviourColumn {
     /// The findings of each check that has any, by the check's name. Missing in reports of earlier
     /// releases.
     #[serde(default)]
-    pub findings: BTreeMap<String, CheckFound>,
+    pub findings: BTreeMap<String, CheckFindings>,
     /// The distribution of each metric over the seeds, by name. Times are in nanoseconds.
     pub figures: BTreeMap<String, Spread>,
     /// Each client's longest time without a read served, in nanoseconds, over all clients of all
@@ -106,11 +106,11 @@ pub struct BehaviourColumn {
     pub worst_seed: Option<String>,
     /// The mean paired difference from the first behaviour, for each metric. Null for the first
     /// behaviour.
-    pub against_first: Option<BTreeMap<String, Difference>>,
+    pub against_first: Option<BTreeMap<String, MeanDifference>>,
     /// The time series, summed over all runs. All behaviours of a scenario have the same bin width.
     /// Missing in reports of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub course: Option<Course>,
+    pub course: Option<BinnedActivity>,
 }
 
 /// Summary statistics of a distribution.
@@ -167,8 +167,8 @@ impl Spread {
 
 /// The difference between a behaviour's mean and that of the first behaviour.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Difference {
+#[serde(rename = "Difference", deny_unknown_fields)]
+pub struct MeanDifference {
     /// The mean difference.
     pub mean: f64,
     /// The lower end of the confidence interval.

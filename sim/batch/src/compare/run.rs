@@ -11,12 +11,12 @@ use rebound_sim::valkey::Behaviour;
 
 use super::report::CompareReport;
 use super::state::{SavedComparisons, count_runs};
-use super::work::{Runs, Work};
+use super::work::{CompareWork, Runs};
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
+use crate::memory_limit;
 use crate::observer::Observer;
-use crate::pool::{Collector, Order, Outcome, Pool, available_threads};
-use crate::room;
+use crate::pool::{Collector, JobOutcome, Pool, ResultOrder, available_threads};
 use crate::seeds::Seeds;
 
 /// The options of [`compare`].
@@ -67,7 +67,7 @@ pub struct CompareProgress {
 
 /// The result of [`compare`].
 #[derive(Debug)]
-pub struct Compared {
+pub struct CompareResult {
     /// The report, unless the comparison was stopped.
     pub outcome: CompareOutcome,
     /// An error if the final checkpoint could not be written.
@@ -116,7 +116,7 @@ pub fn check_behaviours(behaviours: &[&'static Behaviour]) -> Result<(), Error> 
 pub fn compare(
     options: &CompareOptions,
     observer: &mut impl Observer<CompareProgress>,
-) -> Result<Compared, Error> {
+) -> Result<CompareResult, Error> {
     check_behaviours(&options.behaviours)?;
     let of = count_runs(
         &options.seeds,
@@ -145,7 +145,7 @@ pub fn compare(
         let report = checkpointer.state.report(MODEL, &options.behaviours, plans);
         CompareOutcome::Done(Box::new(report))
     };
-    Ok(Compared {
+    Ok(CompareResult {
         outcome,
         saved: checkpointer.finish(),
     })
@@ -165,8 +165,8 @@ fn run_scenarios<O: Observer<CompareProgress>>(
         if collector.tick().is_break() {
             return Ok(());
         }
-        let (worlds, behaviours) = (room::worlds(plan), options.behaviours.len());
-        let work = Work {
+        let (worlds, behaviours) = (memory_limit::max_worlds(plan), options.behaviours.len());
+        let work = CompareWork {
             plan,
             behaviours: &options.behaviours,
             keeps_worlds: behaviours <= worlds,
@@ -174,10 +174,10 @@ fn run_scenarios<O: Observer<CompareProgress>>(
         };
         let each = if work.keeps_worlds { behaviours } else { 1 };
         let threads = options.threads.min(worlds / each.max(1));
-        Pool::new(threads, Order::OfJobs).run(
+        Pool::new(threads, ResultOrder::OfJobs).run(
             collector.next_seed..seeds.end,
             || work.runners(),
-            |runners, seed, _| Outcome::from(work.seed(runners, seed)),
+            |runners, seed, _| JobOutcome::from(work.seed(runners, seed)),
             collector,
         )?;
     }

@@ -6,22 +6,22 @@ use serde::{Deserialize, Serialize};
 use rebound_engine::Time;
 use rebound_sim::results::Bins;
 
-const MOST: usize = 128;
+const MAX_BINS: usize = 128;
 
 /// The accumulator for the time series of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Series {
+#[serde(rename = "Series", deny_unknown_fields)]
+pub struct SeriesTally {
     /// The time that runs were in progress, in nanoseconds.
-    covered: Bins<MOST>,
-    redirects: Bins<MOST>,
-    served: Bins<MOST>,
-    failed: Bins<MOST>,
+    covered: Bins<MAX_BINS>,
+    redirects: Bins<MAX_BINS>,
+    served: Bins<MAX_BINS>,
+    failed: Bins<MAX_BINS>,
     /// The time that commands were postponed, in nanoseconds.
-    postponed: Bins<MOST>,
+    postponed: Bins<MAX_BINS>,
 }
 
-impl Series {
+impl SeriesTally {
     pub(super) fn redirect(&mut self, now: Time) {
         self.redirects.add(now, 1);
     }
@@ -44,7 +44,7 @@ impl Series {
         self.covered.spread(Time::ZERO, end);
     }
 
-    pub(super) fn merge(&mut self, other: &Series) {
+    pub(super) fn merge(&mut self, other: &SeriesTally) {
         self.covered.merge(&other.covered);
         self.redirects.merge(&other.redirects);
         self.served.merge(&other.served);
@@ -52,19 +52,19 @@ impl Series {
         self.postponed.merge(&other.postponed);
     }
 
-    /// Returns the series with bins no narrower than `exponent` says; see [`Series::exponent`].
-    pub(super) fn report(&self, exponent: u32) -> Course {
+    /// Returns the series with bins no narrower than `exponent` says; see [`SeriesTally::exponent`].
+    pub(super) fn report(&self, exponent: u32) -> BinnedActivity {
         let mut covered = self.covered.clone();
         covered.coarsen(exponent);
         let bins = covered.sums().len();
-        let sums = |of: &Bins<MOST>| {
+        let sums = |of: &Bins<MAX_BINS>| {
             let mut of = of.clone();
             of.coarsen(covered.exponent());
             let mut sums = of.sums().to_vec();
             sums.resize(bins, 0);
             sums
         };
-        Course {
+        BinnedActivity {
             bin_ns: covered.width_ns(),
             redirects: sums(&self.redirects),
             served: sums(&self.served),
@@ -84,8 +84,8 @@ impl Series {
 /// count by `covered_ns` for a rate per run, and `postponed_ns` by `covered_ns` for the mean number
 /// of postponed commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Course {
+#[serde(rename = "Course", deny_unknown_fields)]
+pub struct BinnedActivity {
     /// The width of a bin, in nanoseconds. It is a power of two.
     pub bin_ns: u64,
     /// The time that runs were in progress in each bin, in nanoseconds.
@@ -109,7 +109,7 @@ mod tests {
     fn sums_are_those_of_both_runs() {
         let run = |ms: u64| {
             let at = |ms| Time::ZERO + Duration::millis(ms);
-            let mut series = Series::default();
+            let mut series = SeriesTally::default();
             series.redirect(at(ms / 2));
             series.ended(at(ms - 1), true);
             series.ended(at(ms - 1), false);

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::bootstrap::intervals;
-use super::found::FoundTally;
-use super::measures::{Metric, RunMeasures};
-use super::report::{BehaviourColumn, Difference, ScenarioComparison, Spread};
-use super::series::Series;
+use super::findings::FindingsTally;
+use super::metrics::{Metric, RunMetrics};
+use super::report::{BehaviourColumn, MeanDifference, ScenarioComparison, Spread};
+use super::series::SeriesTally;
 use crate::checkpoint::ScenarioRef;
 use rebound_sim::results::{GroupTally, RunReport, SeedList, StepSummary, Verdict, Verdicts};
 use rebound_sim::scenario::Plan;
@@ -17,7 +17,7 @@ use rebound_sim::valkey::Behaviour;
 /// The results under one behaviour.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Column {
+struct BehaviourTally {
     /// For each metric, the values in the order of seeds.
     values: Vec<Vec<u64>>,
     /// A histogram of each client's longest outage, from nanoseconds to the number of clients.
@@ -26,7 +26,7 @@ struct Column {
     verdicts: Verdicts,
     /// Empty in format version 1, as is `groups`.
     #[serde(default)]
-    found: FoundTally,
+    found: FindingsTally,
     /// The application-level results of each client group.
     #[serde(default)]
     groups: Vec<GroupTally>,
@@ -36,15 +36,15 @@ struct Column {
     worst: Option<(u64, u64)>,
     /// The lowest flagged seeds.
     flagged: Vec<u64>,
-    series: Series,
+    series: SeriesTally,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     steps: Vec<StepSummary>,
 }
 
-impl Column {
+impl BehaviourTally {
     /// Adds the runs of later seeds.
-    fn append(&mut self, later: Column) {
-        let Column {
+    fn append(&mut self, later: BehaviourTally) {
+        let BehaviourTally {
             values,
             read_outages,
             write_outages,
@@ -80,14 +80,14 @@ impl Column {
             (ours, theirs) => ours.or(theirs),
         };
         flagged.extend(later.flagged);
-        flagged.truncate(SEEDS_NAMED);
+        flagged.truncate(MAX_LISTED_SEEDS);
         series.merge(&later.series);
         StepSummary::merge_all(steps, later.steps);
     }
 }
 
 /// The maximum number of flagged seeds in a report.
-const SEEDS_NAMED: usize = 10;
+const MAX_LISTED_SEEDS: usize = 10;
 
 /// The serializable part of a [`Comparison`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -95,7 +95,7 @@ const SEEDS_NAMED: usize = 10;
 pub struct SavedComparison {
     /// The names of the metrics, in the order of their values.
     figures: Vec<String>,
-    columns: Vec<Column>,
+    columns: Vec<BehaviourTally>,
 }
 
 /// The runs of one scenario under several behaviours.
@@ -147,7 +147,7 @@ impl Comparison {
     ///
     /// # Panics
     /// If there is not exactly one run for each behaviour.
-    pub fn add(&mut self, seed: u64, runs: &[(RunReport, RunMeasures)]) {
+    pub fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
         self.saved.add(seed, runs);
     }
 
@@ -165,9 +165,9 @@ impl Comparison {
 impl SavedComparison {
     /// Returns empty results for this number of behaviours.
     pub(super) fn new(behaviours: usize) -> SavedComparison {
-        let column = Column {
+        let column = BehaviourTally {
             values: vec![Vec::new(); Metric::ALL.len()],
-            ..Column::default()
+            ..BehaviourTally::default()
         };
         SavedComparison {
             figures: Metric::ALL.map(|metric| metric.name().to_owned()).to_vec(),
@@ -176,7 +176,7 @@ impl SavedComparison {
     }
 
     /// See [`Comparison::add`].
-    pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMeasures)]) {
+    pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
         let columns = &mut self.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
         for (column, (report, measures)) in columns.iter_mut().zip(runs) {
@@ -193,7 +193,7 @@ impl SavedComparison {
                 Verdict::Clean => column.verdicts.clean += 1,
                 Verdict::Flagged => {
                     column.verdicts.flagged += 1;
-                    if column.flagged.len() < SEEDS_NAMED {
+                    if column.flagged.len() < MAX_LISTED_SEEDS {
                         column.flagged.push(seed);
                     }
                     let chain = report.hops.max_chain;
@@ -227,7 +227,7 @@ impl SavedComparison {
             return Err("its behaviours and its figures do not agree".to_owned());
         }
         let seeds = self.seeds();
-        let is_complete = |column: &Column| {
+        let is_complete = |column: &BehaviourTally| {
             column.verdicts.total() == seeds
                 && column.values.len() == self.figures.len()
                 && (column.values.iter()).all(|values| values.len() as u64 == seeds)
@@ -297,7 +297,7 @@ impl SavedComparison {
     }
 
     /// Returns the difference from the first behaviour, for each other behaviour and each metric.
-    fn differences(&self) -> Vec<Difference> {
+    fn differences(&self) -> Vec<MeanDifference> {
         let Some((first, others)) = self.columns.split_first() else {
             return Vec::new();
         };

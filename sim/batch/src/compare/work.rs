@@ -9,19 +9,19 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 
-use super::measures::{Measures, RunMeasures};
+use super::metrics::{MetricsSink, RunMetrics};
 use crate::error::Error;
-use crate::guard::guard_seed;
+use crate::panics::catch_run_panic;
 use crate::verify::mismatch;
 
 /// The results of one seed, in the order of the behaviours.
-pub type Runs = Vec<(RunReport, RunMeasures)>;
+pub type Runs = Vec<(RunReport, RunMetrics)>;
 
 /// A seed that is a multiple of this is run again without the metrics sink, to check determinism.
-const VERIFIED: u64 = 64;
+const VERIFY_EVERY: u64 = 64;
 
 /// The jobs of one scenario.
-pub(crate) struct Work<'a> {
+pub(crate) struct CompareWork<'a> {
     pub plan: &'a Arc<Plan>,
     pub behaviours: &'a [&'static Behaviour],
     /// Set if each thread has memory for one world per behaviour. Otherwise every run builds its
@@ -31,7 +31,7 @@ pub(crate) struct Work<'a> {
     pub ran: &'a AtomicU64,
 }
 
-impl Work<'_> {
+impl CompareWork<'_> {
     /// Returns a thread's reusable worlds, one slot per behaviour.
     pub fn runners(&self) -> Vec<Option<Runner>> {
         let behaviours = self.behaviours.iter();
@@ -52,8 +52,8 @@ impl Work<'_> {
         let each = runners.iter_mut().zip(self.behaviours);
         each.map(|(kept, behaviour)| {
             let run = match kept {
-                Some(runner) => one(self.plan, behaviour, runner, seed),
-                None => one(self.plan, behaviour, &mut self.runner(behaviour), seed),
+                Some(runner) => measure_run(self.plan, behaviour, runner, seed),
+                None => measure_run(self.plan, behaviour, &mut self.runner(behaviour), seed),
             };
             self.ran.fetch_add(1, Ordering::Relaxed);
             run
@@ -62,18 +62,18 @@ impl Work<'_> {
     }
 }
 
-fn one(
+fn measure_run(
     plan: &Arc<Plan>,
     behaviour: &'static Behaviour,
     runner: &mut Runner,
     seed: u64,
-) -> Result<(RunReport, RunMeasures), Error> {
-    guard_seed(plan, behaviour, seed, || {
-        let mut measures = Measures::new(plan);
+) -> Result<(RunReport, RunMetrics), Error> {
+    catch_run_panic(plan, behaviour, seed, || {
+        let mut measures = MetricsSink::new(plan);
         let report = runner.run(seed, &mut measures);
         let measures = measures.finish(&report, runner);
         let again = seed
-            .is_multiple_of(VERIFIED)
+            .is_multiple_of(VERIFY_EVERY)
             .then(|| runner.run(seed, &mut NoTrace).trace_hash);
         (report, measures, again)
     })

@@ -1,7 +1,7 @@
 //! Mutation testing: injects defects into the model and reports the ones that each scenario
 //! detects. A scenario that detects none cannot fail.
 
-mod judge;
+mod detection;
 mod report;
 
 use std::ops::ControlFlow;
@@ -12,14 +12,17 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Behaviour, Defect};
 
 use crate::error::Error;
+use crate::memory_limit;
 use crate::observer::Observer;
-use crate::pool::{Collector, Order, Pool};
-use crate::room;
+use crate::pool::{Collector, Pool, ResultOrder};
 use crate::seeds::Seeds;
 
-use judge::Sound;
+use detection::UnmodifiedRuns;
 
-pub use report::{MutateReport, Mutated, Outcome, Tried};
+pub use report::{Mutant, MutantOutcome, MutateReport, ScenarioMutants};
+
+#[doc(hidden)]
+pub use crate::compat::mutate::*;
 
 /// The options of [`mutate`].
 #[derive(Clone, Debug)]
@@ -53,31 +56,34 @@ pub fn mutate(
     options: &MutateOptions,
     observer: &mut impl Observer<MutateProgress>,
 ) -> Result<MutateReport, Error> {
-    let rooms = options.plans.iter().map(|plan| room::worlds(plan));
-    let threads = options.threads.min(rooms.min().unwrap_or(1));
-    let mut work = Work {
-        pool: Pool::new(threads, Order::OfJobs),
+    let limits = options
+        .plans
+        .iter()
+        .map(|plan| memory_limit::max_worlds(plan));
+    let threads = options.threads.min(limits.min().unwrap_or(1));
+    let mut work = ProgressPool {
+        pool: Pool::new(threads, ResultOrder::OfJobs),
         tried: 0,
         of: (options.plans.len() * (1 + options.defects.len())) as u64,
         observer,
     };
-    let sound = work.all(options.plans.iter().collect(), |plan| {
+    let sound = work.run_all(options.plans.iter().collect(), |plan| {
         let behaviour = options.behaviour.unwrap_or(plan.behaviour);
-        Sound::of(plan, behaviour, &options.seeds)
+        UnmodifiedRuns::run(plan, behaviour, &options.seeds)
     })?;
     let mut pairs = Vec::new();
-    for (place, sound) in sound.iter().enumerate() {
+    for (index, sound) in sound.iter().enumerate() {
         if sound.report.unexpected.is_none() {
-            pairs.extend(options.defects.iter().map(|defect| (place, *defect)));
+            pairs.extend(options.defects.iter().map(|defect| (index, *defect)));
         }
     }
     work.of = (sound.len() + pairs.len()) as u64;
-    let tried = work.all(pairs, |(place, defect)| {
-        Ok((place, sound[place].broken_by(defect)))
+    let tried = work.run_all(pairs, |(index, defect)| {
+        Ok((index, sound[index].try_defect(defect)))
     })?;
-    let mut scenarios: Vec<Mutated> = sound.into_iter().map(|sound| sound.report).collect();
-    for (place, tried) in tried {
-        scenarios[place].broken.push(tried);
+    let mut scenarios: Vec<ScenarioMutants> = sound.into_iter().map(|sound| sound.report).collect();
+    for (index, tried) in tried {
+        scenarios[index].broken.push(tried);
     }
     Ok(MutateReport {
         schema: MutateReport::SCHEMA.to_owned(),
@@ -88,22 +94,22 @@ pub fn mutate(
 }
 
 /// A thread pool that reports progress across several batches of jobs.
-struct Work<'a, O> {
+struct ProgressPool<'a, O> {
     pool: Pool,
     tried: u64,
     of: u64,
     observer: &'a mut O,
 }
 
-impl<O: Observer<MutateProgress>> Work<'_, O> {
+impl<O: Observer<MutateProgress>> ProgressPool<'_, O> {
     /// Runs `jobs` and returns their results in order.
-    fn all<J: Send, T: Send>(
+    fn run_all<J: Send, T: Send>(
         &mut self,
         jobs: Vec<J>,
         job: impl Fn(J) -> Result<T, Error> + Sync,
     ) -> Result<Vec<T>, Error> {
         let count = jobs.len();
-        let mut results = Results {
+        let mut results = OrderedResults {
             done: Vec::with_capacity(count),
             work: self,
         };
@@ -118,12 +124,12 @@ impl<O: Observer<MutateProgress>> Work<'_, O> {
     }
 }
 
-struct Results<'w, 'a, T, O> {
+struct OrderedResults<'w, 'a, T, O> {
     done: Vec<T>,
-    work: &'w mut Work<'a, O>,
+    work: &'w mut ProgressPool<'a, O>,
 }
 
-impl<T, O: Observer<MutateProgress>> Collector<T> for Results<'_, '_, T, O> {
+impl<T, O: Observer<MutateProgress>> Collector<T> for OrderedResults<'_, '_, T, O> {
     fn done(&mut self, _: usize, result: T) {
         self.done.push(result);
         self.work.tried += 1;

@@ -16,13 +16,13 @@ pub struct MutateReport {
     /// The seeds of each scenario, `A..B`.
     pub seeds: String,
     /// The scenarios, in the requested order.
-    pub scenarios: Vec<Mutated>,
+    pub scenarios: Vec<ScenarioMutants>,
 }
 
 /// The results of one scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Mutated {
+#[serde(rename = "Mutated", deny_unknown_fields)]
+pub struct ScenarioMutants {
     /// The scenario's name.
     pub scenario: String,
     /// The behaviour that was mutated.
@@ -36,17 +36,17 @@ pub struct Mutated {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unexpected: Option<String>,
     /// The result for each defect, in the catalogue's order.
-    pub broken: Vec<Tried>,
+    pub broken: Vec<Mutant>,
 }
 
 /// The result of running a scenario with one injected defect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Tried {
+#[serde(rename = "Tried", deny_unknown_fields)]
+pub struct Mutant {
     /// The defect's name.
     pub defect: String,
     /// The verdict on the defect.
-    pub outcome: Outcome,
+    pub outcome: MutantOutcome,
     /// The evidence that detected it: a check such as `lost-write`, or a missing finding such as
     /// `no bounce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -70,8 +70,8 @@ pub struct Tried {
     JsonSchema,
     IntoStaticStr,
 )]
-#[serde(rename_all = "kebab-case")]
-pub enum Outcome {
+#[serde(rename = "Outcome", rename_all = "kebab-case")]
+pub enum MutantOutcome {
     /// The expectation fails, or the model violates one of its own invariants.
     Noticed,
     /// The traces differ from those of the unmodified model, but the expectation holds.
@@ -87,23 +87,23 @@ impl MutateReport {
     pub const SCHEMA: &str = "rebound.mutate/1";
 }
 
-impl Mutated {
+impl ScenarioMutants {
     /// Returns the mutants with this outcome.
-    pub fn with(&self, outcome: Outcome) -> impl Iterator<Item = &Tried> {
-        let with = move |tried: &&Tried| tried.outcome == outcome;
+    pub fn with(&self, outcome: MutantOutcome) -> impl Iterator<Item = &Mutant> {
+        let with = move |tried: &&Mutant| tried.outcome == outcome;
         self.broken.iter().filter(with)
     }
 
     /// Returns whether the scenario detects any defect.
     pub fn can_fail(&self) -> bool {
-        self.with(Outcome::Noticed).next().is_some()
+        self.with(MutantOutcome::Noticed).next().is_some()
     }
 }
 
-impl Tried {
+impl Mutant {
     /// Returns a result without evidence.
-    pub(super) fn plain(defect: Defect, outcome: Outcome) -> Tried {
-        Tried {
+    pub(super) fn plain(defect: Defect, outcome: MutantOutcome) -> Mutant {
+        Mutant {
             defect: defect.name().to_owned(),
             outcome,
             by: None,

@@ -60,7 +60,7 @@ impl Door {
 fn run(
     pool: Pool,
     jobs: u64,
-    work: impl Fn(u64, &Stop) -> Outcome<u64, Why> + Sync,
+    work: impl Fn(u64, &StopFlag) -> JobOutcome<u64, Why> + Sync,
     kept: &mut Kept,
 ) -> Result<(), Why> {
     pool.run(0..jobs, || (), |(), job, stop| work(job, stop), kept)
@@ -71,7 +71,7 @@ fn results_come_in_the_order_of_jobs() {
     let door = Door::default();
     let mut kept = Kept::default();
     let ended = run(
-        Pool::new(2, Order::OfJobs),
+        Pool::new(2, ResultOrder::OfJobs),
         20,
         |job, _| {
             // The first job is the last to end.
@@ -80,7 +80,7 @@ fn results_come_in_the_order_of_jobs() {
                 19 => door.open(),
                 _ => {}
             }
-            Outcome::Done(job * 10)
+            JobOutcome::Done(job * 10)
         },
         &mut kept,
     );
@@ -94,7 +94,7 @@ fn results_come_as_they_are_done() {
     let door = Door::default();
     let mut kept = Kept::default();
     let ended = run(
-        Pool::new(2, Order::AsDone),
+        Pool::new(2, ResultOrder::AsDone),
         5,
         |job, _| {
             match job {
@@ -102,7 +102,7 @@ fn results_come_as_they_are_done() {
                 4 => door.open(),
                 _ => {}
             }
-            Outcome::Done(job)
+            JobOutcome::Done(job)
         },
         &mut kept,
     );
@@ -117,7 +117,7 @@ fn each_thread_has_a_state_of_its_own() {
     let states = AtomicUsize::new(0);
     let both = Barrier::new(2);
     let mut kept = Kept::default();
-    let ended: Result<(), Why> = Pool::new(2, Order::OfJobs).run(
+    let ended: Result<(), Why> = Pool::new(2, ResultOrder::OfJobs).run(
         0..2_u64,
         || {
             states.fetch_add(1, Ordering::Relaxed);
@@ -126,7 +126,7 @@ fn each_thread_has_a_state_of_its_own() {
         },
         |count, _, _| {
             *count += 1;
-            Outcome::Done(*count)
+            JobOutcome::Done(*count)
         },
         &mut kept,
     );
@@ -138,18 +138,21 @@ fn each_thread_has_a_state_of_its_own() {
 #[test]
 fn no_more_threads_begin_than_there_are_jobs() {
     let mut kept = Kept::default();
-    let none = |_, _: &Stop| Outcome::Done(0);
+    let none = |_, _: &StopFlag| JobOutcome::Done(0);
     assert_eq!(
-        run(Pool::new(64, Order::OfJobs), 0, none, &mut kept),
+        run(Pool::new(64, ResultOrder::OfJobs), 0, none, &mut kept),
         Ok(())
     );
-    assert_eq!(run(Pool::new(0, Order::OfJobs), 3, none, &mut kept), Ok(()));
+    assert_eq!(
+        run(Pool::new(0, ResultOrder::OfJobs), 3, none, &mut kept),
+        Ok(())
+    );
     assert_eq!(kept.results.len(), 3);
 }
 
 #[test]
 fn a_collector_that_breaks_stops_the_work() {
-    for order in [Order::OfJobs, Order::AsDone] {
+    for order in [ResultOrder::OfJobs, ResultOrder::AsDone] {
         let mut kept = Kept {
             break_after: Some(3),
             ..Kept::default()
@@ -167,7 +170,7 @@ fn a_collector_that_breaks_stops_the_work() {
                     assert!(waited < 60_000, "job {job} is never stopped");
                     std::thread::sleep(std::time::Duration::from_millis(1));
                 }
-                Outcome::Done(job)
+                JobOutcome::Done(job)
             },
             &mut kept,
         );
@@ -183,7 +186,7 @@ fn a_collector_that_breaks_stops_the_work() {
 /// Job 5 fails while job 2 is still under way, which then fails as well.
 #[test]
 fn the_first_failure_by_number_is_returned() {
-    for order in [Order::OfJobs, Order::AsDone] {
+    for order in [ResultOrder::OfJobs, ResultOrder::AsDone] {
         let door = Door::default();
         let mut kept = Kept::default();
         let ended = run(
@@ -192,13 +195,13 @@ fn the_first_failure_by_number_is_returned() {
             |job, _| match job {
                 2 => {
                     door.wait();
-                    Outcome::Failed(Why::Job(2))
+                    JobOutcome::Failed(Why::Job(2))
                 }
                 5 => {
                     door.open();
-                    Outcome::Failed(Why::Job(5))
+                    JobOutcome::Failed(Why::Job(5))
                 }
-                _ => Outcome::Done(job),
+                _ => JobOutcome::Done(job),
             },
             &mut kept,
         );
@@ -206,22 +209,22 @@ fn the_first_failure_by_number_is_returned() {
         kept.results.sort_unstable();
         let jobs: Vec<_> = kept.results.iter().map(|(job, _)| *job).collect();
         match order {
-            Order::OfJobs => assert_eq!(jobs, [0, 1]),
-            Order::AsDone => assert_eq!(jobs, [0, 1, 3, 4]),
+            ResultOrder::OfJobs => assert_eq!(jobs, [0, 1]),
+            ResultOrder::AsDone => assert_eq!(jobs, [0, 1, 3, 4]),
         }
     }
 }
 
 #[test]
 fn what_a_failed_job_did_before_counts() {
-    for order in [Order::OfJobs, Order::AsDone] {
+    for order in [ResultOrder::OfJobs, ResultOrder::AsDone] {
         let mut kept = Kept::default();
         let ended = run(
             Pool::new(1, order),
             9,
             |job, _| match job {
-                2 => Outcome::Partly(77, Why::Job(2)),
-                _ => Outcome::Done(job),
+                2 => JobOutcome::Partly(77, Why::Job(2)),
+                _ => JobOutcome::Done(job),
             },
             &mut kept,
         );
@@ -234,11 +237,11 @@ fn what_a_failed_job_did_before_counts() {
 fn a_panic_is_a_failure_of_its_job() {
     let mut kept = Kept::default();
     let ended = run(
-        Pool::new(1, Order::OfJobs),
+        Pool::new(1, ResultOrder::OfJobs),
         9,
         |job, _| {
             assert_ne!(job, 3, "three is too many");
-            Outcome::Done(job)
+            JobOutcome::Done(job)
         },
         &mut kept,
     );

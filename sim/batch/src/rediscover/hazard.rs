@@ -11,8 +11,8 @@ use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
 use rebound_sim::world::Runner;
 
 use crate::error::Error;
-use crate::guard::guard_seed;
-use crate::swarm::hunt::Tried;
+use crate::panics::catch_run_panic;
+use crate::swarm::fuzzer::ExecutedTrial;
 
 /// A finding's check and cause, with the kinds of action by which a scenario triggers it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ impl Hazard {
     pub fn of(plan: &Plan, check: &str, cause: &str) -> Hazard {
         let timeline = plan.timeline.iter().map(|item| &item.action);
         let faults = plan.faults.specs.iter().map(|fault| &fault.action);
-        let mut by: BTreeSet<_> = timeline.chain(faults).flat_map(of_action).collect();
+        let mut by: BTreeSet<_> = timeline.chain(faults).flat_map(action_kinds).collect();
         // A search can only reach a scenario's initial settings by injecting them later.
         let written = &plan.written;
         let mut nodes = written["nodes"].as_array().into_iter().flatten();
@@ -59,9 +59,9 @@ impl Hazard {
     }
 }
 
-fn of_action(action: &Action) -> Vec<&'static str> {
+fn action_kinds(action: &Action) -> Vec<&'static str> {
     let one = match action {
-        Action::Operator(_, commands) => return commands.iter().map(of_command).collect(),
+        Action::Operator(_, commands) => return commands.iter().map(command_kind).collect(),
         Action::JumpClock(..) => "a clock jump",
         Action::Point(..) | Action::Restart(_) => return Vec::new(),
         Action::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
@@ -80,7 +80,7 @@ fn of_action(action: &Action) -> Vec<&'static str> {
     vec![one]
 }
 
-fn of_command(command: &Command) -> &'static str {
+fn command_kind(command: &Command) -> &'static str {
     if matches!(command, Command::FailoverAbort) {
         "FAILOVER ABORT"
     } else if matches!(command, Command::Failover { force: true, .. }) {
@@ -95,17 +95,21 @@ fn of_command(command: &Command) -> &'static str {
 }
 
 /// A run of a search, with a cache of its reruns on subsets of the timeline.
-pub(super) struct Reduced<'t> {
-    tried: &'t Tried,
+pub(super) struct Reruns<'t> {
+    tried: &'t ExecutedTrial,
     behaviour: &'static Behaviour,
     /// The number of timeline items that belong to the base scenario.
     own: usize,
     reports: BTreeMap<Vec<usize>, RunReport>,
 }
 
-impl<'t> Reduced<'t> {
-    pub(super) fn new(tried: &'t Tried, searched: &Plan, behaviour: &'static Behaviour) -> Self {
-        Reduced {
+impl<'t> Reruns<'t> {
+    pub(super) fn new(
+        tried: &'t ExecutedTrial,
+        searched: &Plan,
+        behaviour: &'static Behaviour,
+    ) -> Self {
+        Reruns {
             tried,
             behaviour,
             own: searched.timeline.len(),
@@ -116,12 +120,12 @@ impl<'t> Reduced<'t> {
     /// Returns whether the run has `hazard`, and still has it without the injections of other
     /// kinds.
     pub(super) fn shows(&mut self, hazard: &Hazard) -> Result<bool, Error> {
-        let Tried { plan, trial, .. } = self.tried;
+        let ExecutedTrial { plan, trial, .. } = self.tried;
         if !hazard.is_in(&self.tried.report) {
             return Ok(false);
         }
         let stays = |place: &usize| {
-            let means = of_action(&plan.timeline[*place].action);
+            let means = action_kinds(&plan.timeline[*place].action);
             *place < self.own || means.iter().all(|one| hazard.by.contains(one))
         };
         let left = (0..plan.timeline.len()).filter(stays).collect();
@@ -133,7 +137,7 @@ impl<'t> Reduced<'t> {
                     timeline: items.collect(),
                     ..Plan::clone(plan)
                 };
-                new.insert(guard_seed(plan, self.behaviour, trial.seed, || {
+                new.insert(catch_run_panic(plan, self.behaviour, trial.seed, || {
                     Runner::new(Arc::new(less), self.behaviour).run(trial.seed, &mut NoTrace)
                 })?)
             }

@@ -1,7 +1,7 @@
 //! A benchmark of the fault search: the number of seeds that it needs to find the library's known
 //! hazards and injected defects.
 
-mod different;
+mod distinguish;
 mod hazard;
 
 use std::sync::Arc;
@@ -12,15 +12,18 @@ use rebound_sim::valkey::Behaviour;
 pub use hazard::Hazard;
 
 use crate::error::Error;
-use crate::pool::{Order, Pool};
-use crate::swarm::hunt::Hunt;
+use crate::pool::{Pool, ResultOrder};
+use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::{Guide, SwarmOptions};
-use different::is_told_apart;
-use hazard::Reduced;
+use distinguish::distinguishes;
+use hazard::Reruns;
+
+#[doc(hidden)]
+pub use crate::compat::rediscover::*;
 
 /// A target that the search must find without being told about it.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Known {
+pub enum SearchTarget {
     /// A run with this hazard.
     Hazard(Hazard),
     /// A run whose findings differ under this mutant.
@@ -29,19 +32,19 @@ pub enum Known {
 
 /// A scenario to search, with its targets.
 #[derive(Clone, Debug)]
-pub struct Quarry {
+pub struct SearchBenchmark {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The unmodified behaviour.
     pub behaviour: &'static Behaviour,
     /// The targets.
-    pub known: Vec<Known>,
+    pub known: Vec<SearchTarget>,
     /// The number of seeds after which a search gives up.
     pub most: u64,
 }
 
 /// The distance between the first seeds of two starts, so that they share no seed.
-const APART: u64 = 1_000_000;
+const START_SPACING: u64 = 1_000_000;
 
 /// Returns the number of seeds needed, indexed by search, target and start. Zero means not found.
 ///
@@ -50,22 +53,22 @@ const APART: u64 = 1_000_000;
 /// # Errors
 /// If an unmodified model panics.
 pub fn rediscover(
-    searches: &[(&Quarry, Guide)],
+    searches: &[(&SearchBenchmark, Guide)],
     starts: usize,
     threads: usize,
 ) -> Result<Vec<Vec<Vec<u64>>>, Error> {
     let half = starts.div_ceil(2);
     let is_open = |seeds: &Vec<u64>| seeds.iter().filter(|seeds| **seeds == 0).count() < half;
-    let work = |(): &mut (), (quarry, guide): &(&Quarry, Guide)| {
-        let mut all = vec![Vec::new(); quarry.known.len()];
+    let work = |(): &mut (), (benchmark, guide): &(&SearchBenchmark, Guide)| {
+        let mut all = vec![Vec::new(); benchmark.known.len()];
         for start in 0..starts as u64 {
-            let open = quarry.known.iter().zip(&mut all);
+            let open = benchmark.known.iter().zip(&mut all);
             let open = open.filter(|(_, seeds)| is_open(seeds));
-            quarry.search(*guide, start * APART, open.collect())?;
+            benchmark.search(*guide, start * START_SPACING, open.collect())?;
         }
         Ok(all)
     };
-    Pool::new(threads, Order::OfJobs).results(searches, || (), work)
+    Pool::new(threads, ResultOrder::OfJobs).results(searches, || (), work)
 }
 
 /// Returns the upper median over `starts` starts, or `None` if half of them found nothing.
@@ -75,28 +78,30 @@ pub fn median(seeds: &[u64], starts: usize) -> Option<u64> {
     found.get(starts / 2).copied()
 }
 
-impl Quarry {
+impl SearchBenchmark {
     /// Searches from the seed `first`, and appends the number of seeds needed to each target's
     /// list.
     fn search(
         &self,
         guide: Guide,
         first: u64,
-        mut open: Vec<(&Known, &mut Vec<u64>)>,
+        mut open: Vec<(&SearchTarget, &mut Vec<u64>)>,
     ) -> Result<(), Error> {
         let (budget, seeds) = (SwarmOptions::BUDGET, first..first + self.most);
-        let mut hunt = Hunt::new(&self.plan, self.behaviour, guide, budget, seeds);
+        let mut fuzzer = Fuzzer::new(&self.plan, self.behaviour, guide, budget, seeds);
         while !open.is_empty()
-            && let Some(round) = hunt.round()
+            && let Some(round) = fuzzer.round()
         {
             for (seed, trial) in round {
-                let tried = hunt.run(&trial)?;
-                hunt.learn(&tried);
-                let mut reduced = Reduced::new(&tried, &self.plan, self.behaviour);
+                let tried = fuzzer.run(&trial)?;
+                fuzzer.learn(&tried);
+                let mut reruns = Reruns::new(&tried, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {
-                        Known::Hazard(hazard) => reduced.shows(hazard)?,
-                        Known::Broken(broken) => is_told_apart(&tried, self.behaviour, broken),
+                        SearchTarget::Hazard(hazard) => reruns.shows(hazard)?,
+                        SearchTarget::Broken(broken) => {
+                            distinguishes(&tried, self.behaviour, broken)
+                        }
                     };
                     if is_found {
                         seeds.push(seed - first + 1)

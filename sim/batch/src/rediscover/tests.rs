@@ -5,9 +5,9 @@ use rebound_sim::valkey::Defect;
 use super::*;
 use crate::swarm::tests::options;
 
-fn quarry(known: impl Fn(&'static Behaviour) -> Known, most: u64) -> Quarry {
+fn benchmark(known: impl Fn(&'static Behaviour) -> SearchTarget, most: u64) -> SearchBenchmark {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
-    Quarry {
+    SearchBenchmark {
         plan: options("0..1", Guide::Coverage).plan,
         behaviour,
         known: vec![known(behaviour)],
@@ -16,18 +16,18 @@ fn quarry(known: impl Fn(&'static Behaviour) -> Known, most: u64) -> Quarry {
 }
 
 /// The median of three starts.
-fn seeds(quarry: &Quarry, guide: Guide) -> Option<u64> {
-    let found = rediscover(&[(quarry, guide)], 3, 1).expect("searches");
+fn seeds(benchmark: &SearchBenchmark, guide: Guide) -> Option<u64> {
+    let found = rediscover(&[(benchmark, guide)], 3, 1).expect("searches");
     median(&found[0][0], 3)
 }
 
-fn two_primaries(by: &'static str) -> Quarry {
+fn two_primaries(by: &'static str) -> SearchBenchmark {
     let hazard = Hazard {
         check: "two-primaries".to_owned(),
         cause: "none-written".to_owned(),
         by: [by].into(),
     };
-    quarry(|_| Known::Hazard(hazard.clone()), 150)
+    benchmark(|_| SearchTarget::Hazard(hazard.clone()), 150)
 }
 
 #[test]
@@ -43,8 +43,8 @@ fn a_lost_reply_is_found_by_aim_and_not_by_chance() {
 fn a_defect_counts_if_it_changes_findings_and_not_only_luck() {
     let with = |defect| {
         let broken = |sound: &'static Behaviour| sound.broken_by(defect).expect("a defect");
-        let quarry = quarry(|sound| Known::Broken(broken(sound)), 60);
-        seeds(&quarry, Guide::Coverage)
+        let benchmark = benchmark(|sound| SearchTarget::Broken(broken(sound)), 60);
+        seeds(&benchmark, Guide::Coverage)
     };
     assert!(with(Defect::DemotedForGood).is_some());
     // It changes every trace from the first handshake on, and does no harm.

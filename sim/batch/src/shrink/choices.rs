@@ -7,17 +7,17 @@ use std::sync::Arc;
 
 use rebound_engine::{Answer, ChoiceName};
 
-use super::edits::{Calm, Edit, simpler};
-use super::trial::Candidate;
+use super::candidate::Candidate;
+use super::edits::{ChoiceSet, Edit, simpler};
 
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
 pub(super) fn kinds(best: &Candidate) -> Vec<Edit> {
     let names = || best.choices.choices.keys();
     let whats = by_count(names().map(|name| &name.what));
     let subjects = by_count(names().map(|name| &name.subject));
-    let whats = whats.into_iter().map(Calm::What);
-    let subjects = subjects.into_iter().map(Calm::Subject);
-    whats.chain(subjects).map(Edit::Calm).collect()
+    let whats = whats.into_iter().map(ChoiceSet::Kind);
+    let subjects = subjects.into_iter().map(ChoiceSet::Subject);
+    whats.chain(subjects).map(Edit::Reset).collect()
 }
 
 fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
@@ -31,11 +31,11 @@ fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
 }
 
 /// Resets each block of `length` consecutive choices.
-pub(super) fn in_a_row(best: &Candidate, length: usize) -> Vec<Edit> {
+pub(super) fn blocks(best: &Candidate, length: usize) -> Vec<Edit> {
     let all = best.choices.choices.len();
     let starts = (0..all).step_by(length.max(1));
     starts
-        .map(|start| Edit::Calm(Calm::Places(start..start + length)))
+        .map(|start| Edit::Reset(ChoiceSet::Indices(start..start + length)))
         .collect()
 }
 

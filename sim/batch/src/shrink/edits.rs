@@ -5,24 +5,24 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_engine::{ChoiceName, Duration, Schedule};
-use rebound_generate::parts::{Place, Step, at, places, with, without};
+use rebound_generate::parts::{JsonPath, PathSegment, at, places, with, without};
 use serde_json::{Map, Value, json};
 
-use super::trial::Candidate;
+use super::candidate::Candidate;
 
 /// A change to a candidate.
 #[derive(Clone, Debug)]
 pub(super) enum Edit {
     /// Removes the value at a path.
-    Without(Place),
+    Without(JsonPath),
     /// Replaces the value at a path.
-    With(Place, Value),
+    With(JsonPath, Value),
     /// Replaces the scenario.
     Scenario(Value),
     /// Replaces the schedule.
     Choices(Arc<Schedule>),
     /// Resets some choices to their defaults.
-    Calm(Calm),
+    Reset(ChoiceSet),
     /// Replaces the whole candidate.
     Run(Candidate),
 }
@@ -33,12 +33,12 @@ impl Edit {
             Edit::Without(place) => without(&best.scenario, place),
             Edit::With(place, part) => with(&best.scenario, place, part.clone()),
             Edit::Scenario(scenario) => scenario.clone(),
-            Edit::Choices(_) | Edit::Calm(_) => best.scenario.clone(),
+            Edit::Choices(_) | Edit::Reset(_) => best.scenario.clone(),
             Edit::Run(run) => return run.clone(),
         };
         let choices = match self {
             Edit::Choices(choices) => Arc::clone(choices),
-            Edit::Calm(calm) => Arc::new(calm.without(&best.choices)),
+            Edit::Reset(set) => Arc::new(set.without(&best.choices)),
             Edit::Without(_) | Edit::With(..) | Edit::Scenario(_) | Edit::Run(_) => {
                 Arc::clone(&best.choices)
             }
@@ -49,22 +49,22 @@ impl Edit {
 
 /// A set of choices to reset to their defaults.
 #[derive(Clone, Debug)]
-pub(super) enum Calm {
+pub(super) enum ChoiceSet {
     /// All choices of this kind.
-    What(String),
+    Kind(String),
     /// All choices about this subject.
     Subject(String),
     /// The choices at these indices.
-    Places(Range<usize>),
+    Indices(Range<usize>),
 }
 
-impl Calm {
+impl ChoiceSet {
     /// Returns `schedule` without these choices.
     pub fn without(&self, schedule: &Schedule) -> Schedule {
         let stays = |place: usize, name: &ChoiceName| match self {
-            Calm::What(what) => name.what != *what,
-            Calm::Subject(subject) => name.subject != *subject,
-            Calm::Places(places) => !places.contains(&place),
+            ChoiceSet::Kind(what) => name.what != *what,
+            ChoiceSet::Subject(subject) => name.subject != *subject,
+            ChoiceSet::Indices(places) => !places.contains(&place),
         };
         let choices = schedule.choices.iter().enumerate();
         let left = choices.filter(|(place, (name, _))| stays(*place, name));
@@ -74,18 +74,18 @@ impl Calm {
 }
 
 /// The top-level fields that are never edited.
-const STAY: [&str; 2] = ["name", "behaviour"];
+const FIXED_FIELDS: [&str; 2] = ["name", "behaviour"];
 
-fn stays(place: &Place) -> bool {
-    matches!(&place[..], [Step::Member(field)] if STAY.contains(&field.as_str()))
-        || matches!(place.last(), Some(Step::Member(field)) if field == "name")
+fn is_fixed(place: &JsonPath) -> bool {
+    matches!(&place[..], [PathSegment::Member(field)] if FIXED_FIELDS.contains(&field.as_str()))
+        || matches!(place.last(), Some(PathSegment::Member(field)) if field == "name")
 }
 
 /// Removes each part of the scenario, containers before their contents.
 pub(super) fn parts(best: &Candidate) -> Vec<Edit> {
     let places = places(&best.scenario).into_iter();
     places
-        .filter(|place| !stays(place))
+        .filter(|place| !is_fixed(place))
         .map(Edit::Without)
         .collect()
 }
@@ -96,7 +96,7 @@ pub(super) fn words(best: &Candidate) -> Vec<Edit> {
     for place in places(&best.scenario) {
         let in_run = place
             .iter()
-            .any(|step| matches!(step, Step::Member(name) if name == "run"));
+            .any(|step| matches!(step, PathSegment::Member(name) if name == "run"));
         let Some(Value::String(command)) = at(&best.scenario, &place).filter(|_| in_run) else {
             continue;
         };
@@ -130,7 +130,7 @@ const COUNTS: [&str; 11] = [
 pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
     let mut edits = Vec::new();
     for place in places(&best.scenario) {
-        let Some(Step::Member(field)) = place.last() else {
+        let Some(PathSegment::Member(field)) = place.last() else {
             continue;
         };
         let number = at(&best.scenario, &place).and_then(Value::as_u64);
@@ -152,7 +152,10 @@ pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
             for commands in [1, 2, 5, 20, 100] {
                 let limited = limited(group, commands);
                 edits.push(Edit::With(
-                    vec![Step::Member("clients".to_owned()), Step::Element(index)],
+                    vec![
+                        PathSegment::Member("clients".to_owned()),
+                        PathSegment::Element(index),
+                    ],
                     limited,
                 ));
             }
@@ -197,10 +200,10 @@ fn fewer(number: u64) -> impl Iterator<Item = u64> {
 
 /// Makes each time shorter or rounder, and replaces each distribution with a constant.
 pub(super) fn times(best: &Candidate) -> Vec<Edit> {
-    let mut edits = together(&best.scenario);
+    let mut edits = joint_time_edits(&best.scenario);
     for place in places(&best.scenario) {
         match at(&best.scenario, &place) {
-            Some(Value::String(text)) if !stays(&place) => {
+            Some(Value::String(text)) if !is_fixed(&place) => {
                 let Ok(time) = Duration::parse(text) else {
                     continue;
                 };
@@ -283,11 +286,11 @@ const INSTANTS: [&str; 5] = ["at", "arrive", "not_before", "faults_until", "load
 /// The fields that hold a duration.
 const SPANS: [&str; 4] = ["after", "lasts", "extra", "restart_after"];
 
-type Times = Vec<(Place, Duration)>;
+type Times = Vec<(JsonPath, Duration)>;
 
 /// Returns the non-zero times in these fields.
 fn times_in(scenario: &Value, fields: &[&str]) -> Times {
-    let in_fields = |place: &Place| matches!(place.last(), Some(Step::Member(field)) if fields.contains(&field.as_str()));
+    let in_fields = |place: &JsonPath| matches!(place.last(), Some(PathSegment::Member(field)) if fields.contains(&field.as_str()));
     let places = places(scenario).into_iter().filter(in_fields);
     places
         .filter_map(|place| {
@@ -299,7 +302,7 @@ fn times_in(scenario: &Value, fields: &[&str]) -> Times {
 }
 
 /// Maps the `old` times through `new`, unless that adds significant digits.
-fn timed(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) -> Option<Edit> {
+fn map_times(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) -> Option<Edit> {
     let all_digits = |new: &dyn Fn(Duration) -> Duration| -> u32 {
         old.iter().map(|(_, time)| digits(new(*time))).sum()
     };
@@ -307,13 +310,13 @@ fn timed(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) -> O
         return None;
     }
     let change =
-        |scenario, (place, time): &(Place, Duration)| with(&scenario, place, json!(new(*time)));
+        |scenario, (place, time): &(JsonPath, Duration)| with(&scenario, place, json!(new(*time)));
     Some(Edit::Scenario(old.iter().fold(scenario.clone(), change)))
 }
 
 /// Changes several times at once: shifts all instants earlier, scales all times down, or shortens a
 /// pair by the same amount.
-fn together(scenario: &Value) -> Vec<Edit> {
+fn joint_time_edits(scenario: &Value) -> Vec<Edit> {
     const LEADS: [Duration; 4] = [
         Duration::millis(1),
         Duration::millis(10),
@@ -329,16 +332,17 @@ fn together(scenario: &Value) -> Vec<Edit> {
     let by = |first: Duration, times: &Times| -> Vec<Edit> {
         let leads = LEADS.into_iter().filter(|lead| *lead < first);
         leads
-            .filter_map(|lead| timed(scenario, times, |time| time - (first - lead)))
+            .filter_map(|lead| map_times(scenario, times, |time| time - (first - lead)))
             .collect()
     };
-    let is_phase = |place: &Place| matches!(&place[0], Step::Member(field) if field == "phases");
+    let is_phase =
+        |place: &JsonPath| matches!(&place[0], PathSegment::Member(field) if field == "phases");
     let happens = instants.iter().filter(|(place, _)| !is_phase(place));
     let first = happens.map(|(_, time)| *time).min().unwrap_or_default();
     let mut edits = by(first, &instants);
     let parts = [1_000, 100, 10].into_iter();
     edits.extend(parts.filter_map(|part| {
-        timed(scenario, &all, |time| {
+        map_times(scenario, &all, |time| {
             Duration::nanos(time.as_nanos() / part)
         })
     }));
@@ -418,7 +422,7 @@ mod tests {
             "clients": [{"arrive": "1500ms"}],
             "phases": {"load_until": "8s"},
         });
-        let Edit::Scenario(first) = &together(&scenario)[0] else {
+        let Edit::Scenario(first) = &joint_time_edits(&scenario)[0] else {
             panic!("no scenario");
         };
         assert_eq!(

@@ -1,13 +1,13 @@
 //! Minimisation of a run while preserving its finding: fewer clients, commands, nodes and steps,
 //! shorter and rounder times, and only the random choices that matter.
 
+mod candidate;
 mod choices;
+mod coarse;
 mod edits;
+mod output;
 mod search;
 mod size;
-mod start;
-mod trial;
-mod written;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,22 +21,25 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use size::Size;
-pub(crate) use written::step_in_words;
-pub use written::text;
+pub(crate) use output::describe_step;
+pub use output::text;
+pub use size::RunSize;
 
 use crate::error::Error;
 use crate::observer::Observer;
-use crate::told;
-use crate::verify::Case;
+use crate::summary;
+use crate::verify::RunSpec;
 
-use search::{Ended, Search};
-use trial::{Candidate, Most, Wanted};
+use candidate::{Candidate, ShrinkGoal, SizeLimit};
+use search::{Interruption, Shrinker};
+
+#[doc(hidden)]
+pub use crate::compat::shrink::*;
 
 /// The options of [`shrink`].
 pub struct ShrinkOptions {
     /// The run to minimise.
-    pub case: Case,
+    pub case: RunSpec,
 
     /// The check whose finding to preserve. The default is the run's first finding.
     pub check: Option<CheckId>,
@@ -52,7 +55,7 @@ pub struct ShrinkProgress {
     /// The number of candidates run.
     pub trials: u64,
     /// The size of the smallest run so far.
-    pub size: Size,
+    pub size: RunSize,
 }
 
 /// The result of minimising a run: `rebound shrink --format json`.
@@ -70,9 +73,9 @@ pub struct ShrinkReport {
     /// The signature of the preserved finding.
     pub same: Same,
     /// The size of the original run.
-    pub before: Size,
+    pub before: RunSize,
     /// The size of the minimised run.
-    pub after: Size,
+    pub after: RunSize,
     /// The number of candidates run.
     pub trials: u64,
     /// True if no further reduction was possible, false if the search was stopped early.
@@ -89,7 +92,7 @@ impl ShrinkReport {
 
     /// Returns the minimised scenario as the text of a file.
     pub fn text(&self) -> String {
-        written::text(&self.shrunk)
+        output::text(&self.shrunk)
     }
 }
 
@@ -105,35 +108,39 @@ pub fn shrink(
     let case = &options.case;
     let plan = &*case.plan;
     let (report, recorded) = case.record(&mut NoTrace)?;
-    let finding = chosen(&report, options.check)?;
+    let finding = select_finding(&report, options.check)?;
     let wanted = Same::of(finding);
-    let scenario = bare(case);
+    let scenario = strip_scenario(case);
     let seeded = case.given_choices().is_none();
     let sure = seeded
-        .then(|| start::sure_faults(&scenario, plan, case.seed))
+        .then(|| coarse::fix_random_faults(&scenario, plan, case.seed))
         .flatten();
     let first = Candidate {
         scenario: scenario.clone(),
         choices: Arc::new(recorded.choices),
     };
     let before = size::of(&first, &report);
-    let whole = Most {
+    let whole = SizeLimit {
         events: u64::MAX,
         commands: u64::MAX,
     };
-    let wanted = Wanted {
-        by_steps: first.without_steps().shows(&wanted, whole).shown.is_none(),
+    let wanted = ShrinkGoal {
+        by_steps: first
+            .without_steps()
+            .run_once(&wanted, whole)
+            .shown
+            .is_none(),
         same: wanted,
     };
 
-    let mut search = Search::new(wanted, first, report, options, observer);
+    let mut search = Shrinker::new(wanted, first, report, options, observer);
     let scenarios: Vec<&Value> = sure.iter().chain([&scenario]).collect();
     let complete = match reduce(&mut search, &scenarios) {
         Ok(()) => true,
-        Err(Ended::Early) => false,
-        Err(Ended::Failed(error)) => return Err(error),
+        Err(Interruption::Early) => false,
+        Err(Interruption::Failed(error)) => return Err(error),
     };
-    let shrunk = written::scenario(&search.best, &search.wanted.same, case);
+    let shrunk = output::scenario(&search.best, &search.wanted.same, case);
     let story = story(&shrunk, case.behaviour, &search.wanted.same)?;
     Ok(ShrinkReport {
         schema: ShrinkReport::SCHEMA.to_owned(),
@@ -157,7 +164,7 @@ fn story(
     same: &Same,
 ) -> Result<Vec<StoryLine>, Error> {
     let plan = parse(&shrunk.to_string(), "shrunk.json")?;
-    let case = Case {
+    let case = RunSpec {
         behaviour,
         plan: Arc::new(plan),
         seed: 1,
@@ -165,7 +172,7 @@ fn story(
     };
     let report = case.run(&mut NoTrace)?;
     match same.find(&report) {
-        Some(finding) => Ok(told::in_brief(told::story(&case, finding)?)),
+        Some(finding) => Ok(summary::summarise(summary::story(&case, finding)?)),
         None => Err(Error::Nondeterminism(format!(
             "The smallest run no longer shows {same}. This is a bug in Rebound."
         ))),
@@ -173,7 +180,10 @@ fn story(
 }
 
 /// Returns the first finding of `check`, or else the first that is not an exceeded budget.
-pub(crate) fn chosen(report: &RunReport, check: Option<CheckId>) -> Result<&Finding, Error> {
+pub(crate) fn select_finding(
+    report: &RunReport,
+    check: Option<CheckId>,
+) -> Result<&Finding, Error> {
     let is_meant = |finding: &&Finding| match check {
         Some(check) => finding.check == check,
         None => finding.check != CheckId::BudgetExceeded,
@@ -199,7 +209,7 @@ pub(crate) fn chosen(report: &RunReport, check: Option<CheckId>) -> Result<&Find
 }
 
 /// Returns the scenario without its descriptive fields and its schedule, under the run's behaviour.
-fn bare(case: &Case) -> Value {
+fn strip_scenario(case: &RunSpec) -> Value {
     let mut fields = case.plan.written_for_runs();
     fields.remove("choices");
     fields.insert("behaviour".to_owned(), case.behaviour.name.into());
@@ -207,24 +217,24 @@ fn bare(case: &Case) -> Value {
 }
 
 /// Applies all passes until none makes progress, starting from `scenarios`.
-fn reduce(search: &mut Search<'_>, scenarios: &[&Value]) -> Result<(), Ended> {
-    begin(search, scenarios)?;
-    while fewer_commands(search)? | less_chance(search)? | simpler(search)? {}
+fn reduce(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), Interruption> {
+    reduce_coarsely(search, scenarios)?;
+    while fewer_commands(search)? | reset_choices(search)? | simplify_scenario(search)? {}
     Ok(())
 }
 
 /// Tries the largest reductions: a single client, or all clients with default choices.
-fn begin(search: &mut Search<'_>, scenarios: &[&Value]) -> Result<(), Ended> {
-    let mut bold = start::only_client(search, scenarios);
+fn reduce_coarsely(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), Interruption> {
+    let mut bold = coarse::only_client(search, scenarios);
     for scenario in scenarios {
-        bold.extend(start::at_each_node(scenario));
+        bold.extend(coarse::at_each_node(scenario));
     }
     for scenario in scenarios {
-        bold.extend(start::calm(scenario, &search.best.choices));
+        bold.extend(coarse::with_default_choices(scenario, &search.best.choices));
     }
     // With default choices, clients may issue more commands at first.
-    let Most { events, commands } = search.most();
-    let twice = Most {
+    let SizeLimit { events, commands } = search.size_limit();
+    let twice = SizeLimit {
         events: 2 * events,
         commands: 2 * commands + 10,
     };
@@ -234,23 +244,25 @@ fn begin(search: &mut Search<'_>, scenarios: &[&Value]) -> Result<(), Ended> {
 }
 
 /// Tries to reduce the number of commands, or to keep a single one without random choices.
-fn fewer_commands(search: &mut Search<'_>) -> Result<bool, Ended> {
-    let Most { events, commands } = search.most();
+fn fewer_commands(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
+    let SizeLimit { events, commands } = search.size_limit();
     if commands <= 1 && search.best.choices.choices.is_empty() {
         return Ok(false);
     }
-    let fewer = Most {
+    let fewer = SizeLimit {
         events,
         commands: commands.saturating_sub(1).max(1),
     };
-    let edits = start::only_client(search, &[&search.best.scenario]);
+    let edits = coarse::only_client(search, &[&search.best.scenario]);
     let mut kept = search.first_within(&edits, fewer)?.is_some()
         || search
-            .first_within(&start::just_then(search), fewer)?
+            .first_within(&coarse::at_state_change(search), fewer)?
             .is_some();
     if commands > 1 {
         kept = kept
-            || search.first_within(&start::late(search), fewer)?.is_some()
+            || search
+                .first_within(&coarse::delay_arrivals(search), fewer)?
+                .is_some()
             || search
                 .first_within(&edits::limits(&search.best), fewer)?
                 .is_some();
@@ -259,23 +271,23 @@ fn fewer_commands(search: &mut Search<'_>) -> Result<bool, Ended> {
 }
 
 /// Resets choices to their defaults, in ever smaller sets.
-fn less_chance(search: &mut Search<'_>) -> Result<bool, Ended> {
+fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
     if search.best.choices.choices.is_empty() {
         return Ok(false);
     }
-    let mut kept = search.pass(start::one_kind)?
-        | search.pass(start::one_of_group)?
+    let mut kept = search.pass(coarse::one_kind)?
+        | search.pass(coarse::one_of_group)?
         | search.pass(choices::kinds)?;
     let mut length = search.best.choices.choices.len() / 2;
     while length > 0 {
-        kept |= search.pass(|best| choices::in_a_row(best, length))?;
+        kept |= search.pass(|best| choices::blocks(best, length))?;
         length /= 2;
     }
     Ok(kept)
 }
 
 /// Removes and simplifies the rest of the scenario.
-fn simpler(search: &mut Search<'_>) -> Result<bool, Ended> {
+fn simplify_scenario(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
     let kept = search.pass(edits::parts)?
         | search.pass(edits::words)?
         | search.pass(edits::counts)?

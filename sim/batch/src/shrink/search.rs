@@ -6,36 +6,36 @@ use std::ops::ControlFlow;
 use std::sync::Mutex;
 use std::time::Instant;
 
+use super::candidate::{Candidate, ShrinkGoal, SizeLimit, TrialResult};
 use super::edits::Edit;
-use super::trial::{Candidate, Most, Trial, Wanted};
 use super::{ShrinkOptions, ShrinkProgress, size};
 use rebound_sim::results::RunReport;
 
 use crate::error::Error;
 use crate::observer::Observer;
-use crate::pool::{Collector, Order, Outcome, Pool};
+use crate::pool::{Collector, JobOutcome, Pool, ResultOrder};
 
 /// The event budget for all trials: a few seconds on two cores.
-const MOST_EVENTS: u64 = 25_000_000;
+const EVENT_BUDGET: u64 = 25_000_000;
 
 /// The reason that the search ended before reaching a minimum.
 #[derive(Debug)]
-pub(super) enum Ended {
+pub(super) enum Interruption {
     /// The observer, the time limit or the event budget stopped it.
     Early,
     /// A run failed.
     Failed(Error),
 }
 
-impl From<Error> for Ended {
-    fn from(error: Error) -> Ended {
-        Ended::Failed(error)
+impl From<Error> for Interruption {
+    fn from(error: Error) -> Interruption {
+        Interruption::Failed(error)
     }
 }
 
 /// The state of the search.
-pub(super) struct Search<'o> {
-    pub wanted: Wanted,
+pub(super) struct Shrinker<'o> {
+    pub wanted: ShrinkGoal,
     pub best: Candidate,
     /// The report of `best`.
     pub report: RunReport,
@@ -43,34 +43,34 @@ pub(super) struct Search<'o> {
     until: Option<Instant>,
     observer: &'o mut dyn Observer<ShrinkProgress>,
     /// The hashes of rejected candidates, so that none is run twice.
-    futile: Mutex<BTreeSet<u128>>,
+    rejected: Mutex<BTreeSet<u128>>,
     pub trials: u64,
     cost: u64,
 }
 
-impl<'o> Search<'o> {
+impl<'o> Shrinker<'o> {
     pub fn new(
-        wanted: Wanted,
+        wanted: ShrinkGoal,
         best: Candidate,
         report: RunReport,
         options: &ShrinkOptions,
         observer: &'o mut dyn Observer<ShrinkProgress>,
-    ) -> Search<'o> {
-        Search {
+    ) -> Shrinker<'o> {
+        Shrinker {
             wanted,
             best,
             report,
             threads: options.threads,
             until: options.max_time.map(|time| Instant::now() + time),
             observer,
-            futile: Mutex::default(),
+            rejected: Mutex::default(),
             trials: 0,
             cost: 0,
         }
     }
 
     /// Applies `edits` to the best candidate until none is left. Returns whether any was kept.
-    pub fn pass(&mut self, edits: impl Fn(&Candidate) -> Vec<Edit>) -> Result<bool, Ended> {
+    pub fn pass(&mut self, edits: impl Fn(&Candidate) -> Vec<Edit>) -> Result<bool, Interruption> {
         let mut next = 0;
         let mut kept = false;
         loop {
@@ -87,49 +87,53 @@ impl<'o> Search<'o> {
     }
 
     /// Keeps the first of `edits` that reproduces the finding, and returns its index.
-    pub fn first(&mut self, edits: &[Edit]) -> Result<Option<usize>, Ended> {
-        self.first_within(edits, self.most())
+    pub fn first(&mut self, edits: &[Edit]) -> Result<Option<usize>, Interruption> {
+        self.first_within(edits, self.size_limit())
     }
 
     /// Returns the size limit for a candidate. It allows some extra events, because removing a part
     /// can let more happen.
-    pub fn most(&self) -> Most {
-        Most {
+    pub fn size_limit(&self) -> SizeLimit {
+        SizeLimit {
             events: self.report.events.saturating_mul(5) / 4 + 500,
             commands: self.report.commands.issued,
         }
     }
 
-    /// Like [`Search::first`], with an explicit size limit.
+    /// Like [`Shrinker::first`], with an explicit size limit.
     pub(super) fn first_within(
         &mut self,
         edits: &[Edit],
-        most: Most,
-    ) -> Result<Option<usize>, Ended> {
-        if self.cost > MOST_EVENTS {
-            return Err(Ended::Early);
+        most: SizeLimit,
+    ) -> Result<Option<usize>, Interruption> {
+        if self.cost > EVENT_BUDGET {
+            return Err(Interruption::Early);
         }
-        if let Ok(futile) = self.futile.get_mut() {
-            futile.extend(self.best.key());
+        if let Ok(rejected) = self.rejected.get_mut() {
+            rejected.extend(self.best.key());
         }
-        let (wanted, best, futile) = (&self.wanted, &self.best, &self.futile);
+        let (wanted, best, rejected) = (&self.wanted, &self.best, &self.rejected);
         let try_one = |(): &mut (), edit: &Edit, _: &_| {
             let candidate = edit.apply(best);
             let key = candidate.key();
-            let is_known = |key| futile.lock().is_ok_and(|futile| futile.contains(&key));
+            let is_known = |key| {
+                rejected
+                    .lock()
+                    .is_ok_and(|rejected| rejected.contains(&key))
+            };
             if key.is_some_and(is_known) {
-                let nothing = Trial {
+                let nothing = TrialResult {
                     shown: None,
                     cost: 0,
                 };
-                return Outcome::<_, Error>::Done((candidate, key, nothing));
+                return JobOutcome::<_, Error>::Done((candidate, key, nothing));
             }
-            let trial = candidate.tried(wanted, most);
-            Outcome::Done((candidate, key, trial))
+            let trial = candidate.evaluate(wanted, most);
+            JobOutcome::Done((candidate, key, trial))
         };
-        let mut results = Results {
+        let mut results = TrialCollector {
             found: None,
-            futile: Vec::new(),
+            rejected: Vec::new(),
             trials: self.trials,
             cost: self.cost,
             until: self.until,
@@ -137,25 +141,29 @@ impl<'o> Search<'o> {
             observer: &mut *self.observer,
             ended: false,
         };
-        Pool::new(self.threads, Order::OfJobs).run(edits, || (), try_one, &mut results)?;
-        let Results {
+        Pool::new(self.threads, ResultOrder::OfJobs).run(edits, || (), try_one, &mut results)?;
+        let TrialCollector {
             found,
-            futile,
+            rejected,
             trials,
             cost,
             ended,
             ..
         } = results;
         (self.trials, self.cost) = (trials, cost);
-        if let Ok(known) = self.futile.get_mut() {
-            known.extend(futile);
+        if let Ok(known) = self.rejected.get_mut() {
+            known.extend(rejected);
         }
         if let Some((place, candidate, report)) = found {
             self.best = candidate.without_unmet(&report);
             self.report = *report;
             return Ok(Some(place));
         }
-        if ended { Err(Ended::Early) } else { Ok(None) }
+        if ended {
+            Err(Interruption::Early)
+        } else {
+            Ok(None)
+        }
     }
 
     fn progress(&self) -> ShrinkProgress {
@@ -168,9 +176,9 @@ impl<'o> Search<'o> {
 
 /// Collects trials in the order of their edits, so that the result is independent of the number of
 /// threads.
-struct Results<'a> {
+struct TrialCollector<'a> {
     found: Option<(usize, Candidate, Box<RunReport>)>,
-    futile: Vec<u128>,
+    rejected: Vec<u128>,
     trials: u64,
     cost: u64,
     until: Option<Instant>,
@@ -179,8 +187,12 @@ struct Results<'a> {
     ended: bool,
 }
 
-impl Collector<(Candidate, Option<u128>, Trial)> for Results<'_> {
-    fn done(&mut self, place: usize, (candidate, key, trial): (Candidate, Option<u128>, Trial)) {
+impl Collector<(Candidate, Option<u128>, TrialResult)> for TrialCollector<'_> {
+    fn done(
+        &mut self,
+        place: usize,
+        (candidate, key, trial): (Candidate, Option<u128>, TrialResult),
+    ) {
         if self.found.is_some() || self.ended {
             return;
         }
@@ -188,9 +200,9 @@ impl Collector<(Candidate, Option<u128>, Trial)> for Results<'_> {
         self.cost += trial.cost;
         match trial.shown {
             Some(shown) => self.found = Some((place, candidate, shown)),
-            None => self.futile.extend(key),
+            None => self.rejected.extend(key),
         }
-        self.ended = self.found.is_none() && self.cost > MOST_EVENTS;
+        self.ended = self.found.is_none() && self.cost > EVENT_BUDGET;
     }
 
     fn tick(&mut self) -> ControlFlow<()> {

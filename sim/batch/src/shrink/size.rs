@@ -5,12 +5,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::trial::Candidate;
+use super::candidate::Candidate;
 
 /// The size of a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Size {
+#[serde(rename = "Size", deny_unknown_fields)]
+pub struct RunSize {
     /// The number of clients.
     pub clients: u64,
     /// The number of servers.
@@ -26,11 +26,11 @@ pub struct Size {
 }
 
 /// Returns the size of a candidate, given its report.
-pub(super) fn of(run: &Candidate, report: &RunReport) -> Size {
+pub(super) fn of(run: &Candidate, report: &RunReport) -> RunSize {
     let length = |list: Option<&Value>| list.and_then(Value::as_array).map_or(0, Vec::len) as u64;
     let scenario = &run.scenario;
     let may = scenario.get("faults").and_then(|faults| faults.get("may"));
-    Size {
+    RunSize {
         clients: report.clients.total,
         nodes: length(scenario.get("nodes")),
         steps: length(scenario.get("timeline")) + length(may),

@@ -4,10 +4,10 @@
 //! Seeds run in rounds, and feedback is applied only between rounds, so the result does not depend
 //! on the number of threads.
 
+mod corpus;
 mod coverage;
-mod find;
-pub(crate) mod hunt;
-mod leads;
+mod findings;
+pub(crate) mod fuzzer;
 mod trial;
 
 use std::ops::ControlFlow;
@@ -21,17 +21,20 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use coverage::{CoverageReport, Unvisited};
-pub use find::{Find, Way};
-pub use hunt::Guide;
+pub use findings::{SwarmFinding, TriggerSet};
+pub use fuzzer::Guide;
 
 use crate::error::Error;
 use crate::observer::Observer;
-use crate::pool::{Collector, Order, Pool};
+use crate::pool::{Collector, Pool, ResultOrder};
 use crate::seeds::Seeds;
 use crate::sweep::{SweepProgress, sweep_of};
-use coverage::Domain;
-use find::{Examined, Finds};
-use hunt::{Hunt, Tried};
+use coverage::CoverageDomain;
+use findings::{FindingLog, MinimisedFindings};
+use fuzzer::{ExecutedTrial, Fuzzer};
+
+#[doc(hidden)]
+pub use crate::compat::swarm::*;
 
 /// The options of [`swarm`].
 #[derive(Clone, Debug)]
@@ -73,7 +76,7 @@ pub struct SwarmReport {
     /// The coverage of the runs.
     pub coverage: CoverageReport,
     /// Each kind of finding, in the order of discovery.
-    pub finds: Vec<Find>,
+    pub finds: Vec<SwarmFinding>,
 }
 
 impl SwarmReport {
@@ -83,7 +86,7 @@ impl SwarmReport {
 
 /// The result of [`swarm`].
 #[derive(Debug)]
-pub struct Swarmed {
+pub struct SwarmResult {
     /// The report.
     pub report: SwarmReport,
     /// The final progress.
@@ -99,53 +102,54 @@ pub struct Swarmed {
 pub fn swarm(
     options: &SwarmOptions,
     observer: &mut impl Observer<SweepProgress>,
-) -> Result<Swarmed, Error> {
-    let mut hunt = Hunt::new(
+) -> Result<SwarmResult, Error> {
+    let mut fuzzer = Fuzzer::new(
         &options.plan,
         options.behaviour,
         options.guide,
         options.budget,
         options.seeds.0.clone(),
     );
-    let pool = Pool::new(options.threads, Order::OfJobs);
-    let mut course = Course::new(options, observer);
-    let mut finds = Finds::default();
-    while !course.stopped
-        && !course.is_covered(options)
-        && let Some(round) = hunt.round()
-        && course.tick().is_continue()
+    let pool = Pool::new(options.threads, ResultOrder::OfJobs);
+    let mut collector = SwarmCollector::new(options, observer);
+    let mut finds = FindingLog::default();
+    while !collector.stopped
+        && !collector.is_covered(options)
+        && let Some(round) = fuzzer.round()
+        && collector.tick().is_continue()
     {
         let run = |(seed, trial): &(u64, _), stop: &_| {
-            let tried = hunt.run(trial)?;
-            Ok::<_, Error>((finds.examine(&hunt, *seed, &tried, stop)?, tried))
+            let tried = fuzzer.run(trial)?;
+            Ok::<_, Error>((finds.examine(&fuzzer, *seed, &tried, stop)?, tried))
         };
         pool.run(
             &round,
             || (),
             |(), job, stop| run(job, stop).into(),
-            &mut course,
+            &mut collector,
         )?;
-        for ((seed, _), (examined, tried)) in round.iter().zip(std::mem::take(&mut course.round)) {
-            if !course.is_covered(options) {
+        for ((seed, _), (examined, tried)) in round.iter().zip(std::mem::take(&mut collector.round))
+        {
+            if !collector.is_covered(options) {
                 finds.add(*seed, examined);
-                course.take(*seed, tried, &mut hunt);
+                collector.take(*seed, tried, &mut fuzzer);
             }
         }
     }
-    Ok(Swarmed {
-        report: course.report(options, &hunt, &finds),
-        progress: course.progress,
-        complete: !course.stopped,
+    Ok(SwarmResult {
+        report: collector.report(options, &fuzzer, &finds),
+        progress: collector.progress,
+        complete: !collector.stopped,
     })
 }
 
 /// The collector of a running search.
-struct Course<'o, O> {
+struct SwarmCollector<'o, O> {
     tally: SweepTally,
     /// The number of seeds since the last one that found something new.
     without_new: u64,
     /// The results of the current round, in the order of seeds.
-    round: Vec<(Examined, Tried)>,
+    round: Vec<(MinimisedFindings, ExecutedTrial)>,
     progress: SweepProgress,
     began: Instant,
     max_time: Option<Duration>,
@@ -153,9 +157,9 @@ struct Course<'o, O> {
     stopped: bool,
 }
 
-impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
-    fn new(options: &SwarmOptions, observer: &'o mut O) -> Course<'o, O> {
-        Course {
+impl<'o, O: Observer<SweepProgress>> SwarmCollector<'o, O> {
+    fn new(options: &SwarmOptions, observer: &'o mut O) -> SwarmCollector<'o, O> {
+        SwarmCollector {
             tally: SweepTally::default(),
             without_new: 0,
             round: Vec::new(),
@@ -180,8 +184,8 @@ impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
     }
 
     /// Adds the run of a seed. Seeds must be added in ascending order.
-    fn take(&mut self, seed: u64, tried: Tried, hunt: &mut Hunt) {
-        self.without_new = if hunt.learn(&tried) {
+    fn take(&mut self, seed: u64, tried: ExecutedTrial, fuzzer: &mut Fuzzer) {
+        self.without_new = if fuzzer.learn(&tried) {
             0
         } else {
             self.without_new + 1
@@ -190,22 +194,24 @@ impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
         self.tally.merge(tried.tally);
     }
 
-    fn report(&self, options: &SwarmOptions, hunt: &Hunt, finds: &Finds) -> SwarmReport {
+    fn report(&self, options: &SwarmOptions, fuzzer: &Fuzzer, finds: &FindingLog) -> SwarmReport {
         let plan = &options.plan;
         let of = sweep_of(plan, options.behaviour, &options.seeds);
-        let domain = Domain::new(plan, options.behaviour);
+        let domain = CoverageDomain::new(plan, options.behaviour);
         SwarmReport {
             schema: SwarmReport::SCHEMA.to_owned(),
             budget: options.budget,
             sweep: self.tally.report(of),
-            coverage: hunt.coverage().report(&domain, self.without_new),
-            finds: finds.report(options, hunt),
+            coverage: fuzzer.coverage().report(&domain, self.without_new),
+            finds: finds.report(options, fuzzer),
         }
     }
 }
 
-impl<O: Observer<SweepProgress>> Collector<(Examined, Tried)> for Course<'_, O> {
-    fn done(&mut self, _: usize, (examined, tried): (Examined, Tried)) {
+impl<O: Observer<SweepProgress>> Collector<(MinimisedFindings, ExecutedTrial)>
+    for SwarmCollector<'_, O>
+{
+    fn done(&mut self, _: usize, (examined, tried): (MinimisedFindings, ExecutedTrial)) {
         self.progress.seeds += 1;
         self.progress.events += tried.report.events;
         self.progress.flagged += u64::from(tried.report.verdict == Verdict::Flagged);

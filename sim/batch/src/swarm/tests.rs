@@ -58,7 +58,8 @@ fn a_find_is_a_scenario_that_shows_it() {
             let behaviour = plan.behaviour;
             let report = Runner::new(Arc::new(plan), behaviour).run(seed, &mut NoTrace);
             assert!(find.same.find(&report).is_some(), "{}", way.text());
-            let within = |other: &&Way| other.needs.iter().all(|one| way.needs.contains(one));
+            let within =
+                |other: &&TriggerSet| other.needs.iter().all(|one| way.needs.contains(one));
             assert_eq!(find.ways.iter().filter(within).count(), 1, "{find:?}");
         }
     }

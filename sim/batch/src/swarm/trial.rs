@@ -1,21 +1,21 @@
 //! Trials and their minimisation.
 
-use rebound_generate::swarm::Disturbance;
+use rebound_generate::swarm::Injection;
 
 /// The input of one run of a search.
 #[derive(Clone, Debug)]
 pub(crate) struct Trial {
     /// The injections.
-    pub added: Vec<Disturbance>,
+    pub added: Vec<Injection>,
     /// The seed. A trial that returns to a corpus entry reuses that entry's seed.
     pub seed: u64,
     /// The index of the corpus entry to which the trial returns.
-    pub lead: Option<usize>,
+    pub entry: Option<usize>,
 }
 
 impl Trial {
     /// Removes injections while `is_same` holds, until no single one can be removed.
-    pub(super) fn least(mut self, mut is_same: impl FnMut(&Trial) -> bool) -> Trial {
+    pub(super) fn minimise(mut self, mut is_same: impl FnMut(&Trial) -> bool) -> Trial {
         let mut left = self.added.len();
         while let Some(index) = left.checked_sub(1) {
             let mut fewer = self.clone();

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 /// The maximum number of seeds per job. It is small so that an interrupted sweep leaves few gaps,
 /// and more than one so that threads rarely contend for the queue.
-const MOST: u64 = 16;
+const MAX_CHUNK: u64 = 16;
 
 /// An iterator over ranges of seeds. They get shorter toward the end, so that all threads finish
 /// together.
@@ -31,7 +31,7 @@ impl Iterator for Chunks {
 
     fn next(&mut self) -> Option<Range<u64>> {
         let first = self.ranges.front_mut()?;
-        let size = (self.left / (self.threads * 8)).clamp(1, MOST);
+        let size = (self.left / (self.threads * 8)).clamp(1, MAX_CHUNK);
         let end = first.end.min(first.start.saturating_add(size));
         self.left -= end - first.start;
         let taken = first.start..end;

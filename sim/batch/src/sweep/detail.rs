@@ -8,11 +8,11 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::world::Runner;
 
-use crate::compare::{Measures, Metric};
+use crate::compare::{Metric, MetricsSink};
 
 #[derive(Debug)]
 pub(crate) struct DetailSink {
-    measures: Measures,
+    measures: MetricsSink,
     chains: Buckets,
     bounces: Buckets,
     redirects: RunBins,
@@ -21,7 +21,7 @@ pub(crate) struct DetailSink {
 impl DetailSink {
     pub fn new(plan: &Arc<Plan>) -> DetailSink {
         DetailSink {
-            measures: Measures::new(plan),
+            measures: MetricsSink::new(plan),
             chains: Buckets::default(),
             bounces: Buckets::default(),
             redirects: RunBins::default(),

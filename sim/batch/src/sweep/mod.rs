@@ -18,14 +18,14 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
+use crate::memory_limit;
 use crate::observer::Observer;
-use crate::pool::{Collector, Order, Pool, available_threads};
-use crate::room;
+use crate::pool::{Collector, Pool, ResultOrder, available_threads};
 use crate::seeds::Seeds;
 use chunks::Chunks;
 
 pub(crate) use state::SavedSweep;
-use work::{Counters, Part, Work};
+use work::{ChunkResult, Counters, SweepWork};
 
 /// The options of [`sweep`].
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ pub struct SweepProgress {
 
 /// The result of [`sweep`].
 #[derive(Debug)]
-pub struct Swept {
+pub struct SweepResult {
     /// The report. If the sweep was stopped, it covers only the finished seeds.
     pub report: SweepReport,
     /// The final progress.
@@ -102,11 +102,11 @@ pub struct Swept {
 pub fn sweep(
     options: &SweepOptions,
     observer: &mut impl Observer<SweepProgress>,
-) -> Result<Swept, Error> {
+) -> Result<SweepResult, Error> {
     let checkpointer = Checkpointer::open(options.resume.as_deref(), SavedSweep::new(options))?;
-    let threads = options.threads.min(room::worlds(&options.plan));
+    let threads = options.threads.min(memory_limit::max_worlds(&options.plan));
     let chunks = Chunks::new(checkpointer.state.finished.gaps(&options.seeds.0), threads);
-    let work = Work(options);
+    let work = SweepWork(options);
     let mut collector = SweepCollector {
         counters: &Counters::default(),
         began: Instant::now(),
@@ -118,10 +118,10 @@ pub fn sweep(
     let counters = collector.counters;
     let result = match collector.report_progress() {
         ControlFlow::Break(()) => Ok(()),
-        ControlFlow::Continue(()) => Pool::new(threads, Order::AsDone).run(
+        ControlFlow::Continue(()) => Pool::new(threads, ResultOrder::AsDone).run(
             chunks,
             || work.runner(),
-            |runner, chunk, stop| work.chunk(runner, chunk, stop, counters),
+            |runner, chunk, stop| work.run_chunk(runner, chunk, stop, counters),
             &mut collector,
         ),
     };
@@ -130,7 +130,7 @@ pub fn sweep(
     let checkpointer = collector.checkpointer;
     result?;
     reproduce(&work, &checkpointer.state.tally, threads)?;
-    Ok(Swept {
+    Ok(SweepResult {
         report: (checkpointer.state).report(MODEL, options.behaviour, Some(&options.plan)),
         progress,
         saved: checkpointer.finish(),
@@ -165,8 +165,8 @@ impl<O: Observer<SweepProgress>> SweepCollector<'_, O> {
     }
 }
 
-impl<O: Observer<SweepProgress>> Collector<Part> for SweepCollector<'_, O> {
-    fn done(&mut self, _: usize, part: Part) {
+impl<O: Observer<SweepProgress>> Collector<ChunkResult> for SweepCollector<'_, O> {
+    fn done(&mut self, _: usize, part: ChunkResult) {
         let state = &mut self.checkpointer.state;
         state.finished.add(part.seeds);
         state.tally.merge(part.tally);
@@ -184,12 +184,12 @@ impl<O: Observer<SweepProgress>> Collector<Part> for SweepCollector<'_, O> {
 
 /// Repeats the seeds that the report names, each in a fresh world, so that the report never names a
 /// seed that does not reproduce.
-fn reproduce(work: &Work<'_>, tally: &SweepTally, threads: usize) -> Result<(), Error> {
+fn reproduce(work: &SweepWork<'_>, tally: &SweepTally, threads: usize) -> Result<(), Error> {
     let worst = tally.worst().iter().map(|ranked| &ranked.mark);
     let mut marks: Vec<_> = tally.flagged().iter().chain(worst).collect();
     marks.sort_unstable();
     marks.dedup();
-    Pool::new(threads, Order::OfJobs).results(
+    Pool::new(threads, ResultOrder::OfJobs).results(
         marks,
         || (),
         |(), mark| work.reproduce(mark.seed, &mark.trace_hash),

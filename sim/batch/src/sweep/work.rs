@@ -13,15 +13,15 @@ use rebound_sim::world::Runner;
 use super::SweepOptions;
 use super::detail::DetailSink;
 use crate::error::Error;
-use crate::guard::guard_seed;
-use crate::pool::{Outcome, Stop};
+use crate::panics::catch_run_panic;
+use crate::pool::{JobOutcome, StopFlag};
 use crate::verify::mismatch;
 
 /// Without `--verify`, a flagged seed is run twice if it is a multiple of this.
-const VERIFIED: u64 = 64;
+const VERIFY_EVERY: u64 = 64;
 
 /// The jobs of a sweep.
-pub(crate) struct Work<'a>(pub &'a SweepOptions);
+pub(crate) struct SweepWork<'a>(pub &'a SweepOptions);
 
 /// The progress counters that workers update.
 #[derive(Default)]
@@ -32,44 +32,44 @@ pub(crate) struct Counters {
 }
 
 /// The result of one job: the seeds that it ran, and their sum.
-pub(crate) struct Part {
+pub(crate) struct ChunkResult {
     pub seeds: Range<u64>,
     pub tally: SweepTally,
 }
 
-impl Work<'_> {
+impl SweepWork<'_> {
     pub fn runner(&self) -> Runner {
         Runner::new(Arc::clone(&self.0.plan), self.0.behaviour)
     }
 
     /// Runs the seeds of `chunk`, until one fails or `stop` is set.
-    pub(crate) fn chunk(
+    pub(crate) fn run_chunk(
         &self,
         runner: &mut Runner,
         chunk: Range<u64>,
-        stop: &Stop,
+        stop: &StopFlag,
         counters: &Counters,
-    ) -> Outcome<Part, Error> {
+    ) -> JobOutcome<ChunkResult, Error> {
         let mut tally = SweepTally::default();
         let mut seed = chunk.start;
         while seed < chunk.end && !stop.is_set() {
-            if let Err(error) = self.seed(runner, seed, &mut tally, counters) {
+            if let Err(error) = self.run_seed(runner, seed, &mut tally, counters) {
                 let seeds = chunk.start..seed;
-                return Outcome::Partly(Part { seeds, tally }, error);
+                return JobOutcome::Partly(ChunkResult { seeds, tally }, error);
             }
             seed += 1;
         }
         let seeds = chunk.start..seed;
-        Outcome::Done(Part { seeds, tally })
+        JobOutcome::Done(ChunkResult { seeds, tally })
     }
 
     fn run(&self, runner: &mut Runner, seed: u64) -> Result<RunReport, Error> {
-        guard_seed(&self.0.plan, self.0.behaviour, seed, || {
+        catch_run_panic(&self.0.plan, self.0.behaviour, seed, || {
             runner.run(seed, &mut NoTrace)
         })
     }
 
-    fn seed(
+    fn run_seed(
         &self,
         runner: &mut Runner,
         seed: u64,
@@ -77,7 +77,7 @@ impl Work<'_> {
         counters: &Counters,
     ) -> Result<(), Error> {
         let report = if self.0.detail {
-            guard_seed(&self.0.plan, self.0.behaviour, seed, || {
+            catch_run_panic(&self.0.plan, self.0.behaviour, seed, || {
                 let mut sink = DetailSink::new(&self.0.plan);
                 let report = runner.run(seed, &mut sink);
                 sink.finish(seed, &report, runner, tally.detail_mut());
@@ -87,7 +87,7 @@ impl Work<'_> {
             self.run(runner, seed)?
         };
         let flagged = report.verdict == Verdict::Flagged;
-        if self.0.verify || (flagged && seed.is_multiple_of(VERIFIED)) {
+        if self.0.verify || (flagged && seed.is_multiple_of(VERIFY_EVERY)) {
             let again = self.run(runner, seed)?;
             if again != report {
                 let text = mismatch(seed, &report.trace_hash, &again.trace_hash);

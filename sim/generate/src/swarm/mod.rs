@@ -1,16 +1,16 @@
 //! Random injections for the fault search.
 //!
-//! A run adds a few [`Disturbance`]s, each of one [`Feature`]. They are aimed at a [`Scene`] of an
-//! earlier run, or placed without feedback ([`Aim`]).
+//! A run adds a few [`Injection`]s, each of one [`Feature`]. They are aimed at a [`Scene`] of an
+//! earlier run, or placed without feedback ([`Placement`]).
 //!
 //! Injections become ordinary timeline items and client groups, so each run is a self-contained
 //! scenario that can be replayed without this module.
 
-mod disturbance;
 mod feature;
-mod moment;
+mod injection;
 mod scene;
-mod steps;
+mod site;
+mod start;
 
 use std::sync::Arc;
 
@@ -18,18 +18,21 @@ use rebound_sim::scenario::{Occasion, Plan, parse};
 use rebound_sim::valkey::NodeId;
 use serde_json::{Value, json};
 
-pub use disturbance::Disturbance;
 pub use feature::Feature;
-pub use moment::SENTINEL_DECIDES;
-pub use scene::{Scene, Side};
+pub use injection::Injection;
+pub use scene::{Scene, TargetSide};
+pub use start::SENTINEL_DECISIONS;
 
 use crate::draw::Draw;
-use moment::Moment;
-use steps::{NEWCOMERS, Stage};
+use site::{InjectionSite, NEWCOMERS};
+use start::InjectionStart;
+
+#[doc(hidden)]
+pub use crate::compat::swarm::*;
 
 /// The placement of injections without feedback from earlier runs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Aim {
+pub enum Placement {
     /// At a uniformly random time and node.
     Anywhere,
     /// On failover triggers and near the operator's steps. Each run enables about half of the
@@ -38,7 +41,7 @@ pub enum Aim {
 }
 
 /// A generator of injections for one base scenario.
-pub struct Swarm {
+pub struct Injector {
     plan: Arc<Plan>,
     written: Value,
     /// The times of the scenario's own steps, in nanoseconds.
@@ -48,11 +51,11 @@ pub struct Swarm {
 }
 
 /// The maximum length of a timeline.
-const MOST_ITEMS: usize = 1_000;
+const MAX_ITEMS: usize = 1_000;
 
-impl Swarm {
+impl Injector {
     /// Creates a generator that adds up to `budget` injections to each run of `plan`.
-    pub fn new(plan: &Arc<Plan>, budget: u32) -> Swarm {
+    pub fn new(plan: &Arc<Plan>, budget: u32) -> Injector {
         let mut written = Value::Object(plan.written_for_runs());
         if !written["timeline"].is_array() {
             written["timeline"] = json!([]);
@@ -61,7 +64,7 @@ impl Swarm {
             Occasion::At(at) => Some((at + item.after).nanos()),
             Occasion::When { .. } => None,
         });
-        let mut swarm = Swarm {
+        let mut swarm = Injector {
             plan: Arc::clone(plan),
             written,
             steps: steps.collect(),
@@ -81,13 +84,13 @@ impl Swarm {
             return false;
         };
         let copies = self.budget * NEWCOMERS.div_ceil(groups.len().max(1));
-        let crowd = groups.iter().cycle().take(copies * groups.len());
-        let crowd = crowd.cloned().map(|mut group| {
+        let newcomers = groups.iter().cycle().take(copies * groups.len());
+        let newcomers = newcomers.cloned().map(|mut group| {
             group["count"] = json!(1);
             group
         });
         let mut scenario = self.written.clone();
-        self.admit(&mut scenario, crowd);
+        self.add_groups(&mut scenario, newcomers);
         parse(&scenario.to_string(), &self.plan.path).is_ok()
     }
 
@@ -102,15 +105,15 @@ impl Swarm {
     }
 
     /// Returns a full budget of injections, placed without feedback.
-    pub fn blind(&self, aim: Aim, draw: &mut Draw) -> Vec<Disturbance> {
+    pub fn blind(&self, aim: Placement, draw: &mut Draw) -> Vec<Injection> {
         let mut features = self.features.clone();
-        features.retain(|_| aim == Aim::Anywhere || draw.once_in(2));
+        features.retain(|_| aim == Placement::Anywhere || draw.once_in(2));
         if features.is_empty() {
             return Vec::new();
         }
         let mut scene = Scene::opening(&self.plan);
         let nodes: Vec<NodeId> = scene.nodes().collect();
-        let thing = |_| {
+        let injection = |_| {
             let feature = *draw.entry(&features);
             let any_time = draw.between(0, feature.end(&self.plan) / 1_000) * 1_000;
             let step = if self.steps.is_empty() {
@@ -121,49 +124,53 @@ impl Swarm {
             let node = *draw.entry(&nodes);
             scene.about[0] = Some(node);
             let moment = match aim {
-                Aim::Anywhere => Moment::at(any_time),
-                Aim::Moments if draw.once_in(4) => Moment::near(step, draw),
-                Aim::Moments => Moment::on_occasion(&self.plan, node, step, draw),
+                Placement::Anywhere => InjectionStart::at(any_time),
+                Placement::Moments if draw.once_in(4) => InjectionStart::near(step, draw),
+                Placement::Moments => InjectionStart::on_trigger(&self.plan, node, step, draw),
             };
-            let side = *draw.entry(&Side::BOTH);
-            self.thing((feature, side), &scene, moment, draw)
+            let side = *draw.entry(&TargetSide::BOTH);
+            self.inject((feature, side), &scene, moment, draw)
         };
-        (0..self.budget).map(thing).collect()
+        (0..self.budget).map(injection).collect()
     }
 
     /// Returns an injection of one feature, aimed at one side of a scene of an earlier run.
-    pub fn aimed(&self, what: (Feature, Side), scene: &Scene, draw: &mut Draw) -> Disturbance {
-        let moment = Moment::within(&self.plan, scene, what.0.end(&self.plan), draw);
-        self.thing(what, scene, moment, draw)
+    pub fn aimed(&self, what: (Feature, TargetSide), scene: &Scene, draw: &mut Draw) -> Injection {
+        let moment = InjectionStart::within(&self.plan, scene, what.0.end(&self.plan), draw);
+        self.inject(what, scene, moment, draw)
     }
 
-    /// Returns injections that help `thing` to have a visible effect. Each is added at random:
+    /// Returns injections that help `injection` to have a visible effect. Each is added at random:
     ///
-    /// - if the scene `is_calm`, a failover on the same nodes within a second;
+    /// - if the scene `outside_failover`, a failover on the same nodes within a second;
     /// - newcomers, because a fault that no client meets does no harm;
     /// - different settings, from the start of the run.
-    pub fn company(
+    pub fn companion_injections(
         &self,
-        thing: &Disturbance,
+        injection: &Injection,
         scene: &Scene,
-        is_calm: bool,
+        outside_failover: bool,
         draw: &mut Draw,
-    ) -> Vec<Disturbance> {
+    ) -> Vec<Injection> {
         let scene = Scene {
-            about: thing.nodes.map(Some),
+            about: injection.nodes.map(Some),
             ..scene.clone()
         };
-        let mut company = Vec::new();
-        let mut add = |feature, moment: &Moment, draw: &mut Draw| {
+        let mut companions = Vec::new();
+        let mut add = |feature, moment: &InjectionStart, draw: &mut Draw| {
             if self.features.contains(&feature) {
-                let side = *draw.entry(&Side::BOTH);
-                company.push(self.thing((feature, side), &scene, moment.clone(), draw));
+                let side = *draw.entry(&TargetSide::BOTH);
+                companions.push(self.inject((feature, side), &scene, moment.clone(), draw));
             }
         };
         let mut failovers = self.features.clone();
         failovers.retain(|one| one.is_failover());
-        let mut moment = thing.moment.clone();
-        if is_calm && !thing.feature.is_failover() && !failovers.is_empty() && draw.once_in(2) {
+        let mut moment = injection.moment.clone();
+        if outside_failover
+            && !injection.feature.is_failover()
+            && !failovers.is_empty()
+            && draw.once_in(2)
+        {
             moment = moment.after(draw.between(0, 10) * 100_000_000);
             add(*draw.entry(&failovers), &moment, draw);
         }
@@ -171,50 +178,50 @@ impl Swarm {
             add(Feature::Newcomers, &moment, draw);
         }
         if draw.once_in(3) {
-            add(Feature::ConfigSet, &Moment::at(0), draw);
+            add(Feature::ConfigSet, &InjectionStart::at(0), draw);
         }
-        company
+        companions
     }
 
-    fn thing(
+    fn inject(
         &self,
-        (feature, side): (Feature, Side),
+        (feature, side): (Feature, TargetSide),
         scene: &Scene,
-        moment: Moment,
+        moment: InjectionStart,
         draw: &mut Draw,
-    ) -> Disturbance {
+    ) -> Injection {
         let (node, other) = scene.pair(side, draw);
-        let stage = Stage {
+        let site = InjectionSite {
             plan: &self.plan,
             scene,
             node,
             other,
         };
-        Disturbance {
+        Injection {
             feature,
             moment,
             nodes: [node, other],
-            steps: stage.steps(feature, draw),
+            steps: site.steps(feature, draw),
         }
     }
 
     /// Returns the scenario with the `added` injections.
-    pub fn scenario(&self, added: &[Disturbance]) -> Value {
+    pub fn scenario(&self, added: &[Injection]) -> Value {
         let mut scenario = self.written.clone();
-        let end = |one: &Disturbance| one.feature.end(&self.plan);
+        let end = |one: &Injection| one.feature.end(&self.plan);
         let (clients, others): (Vec<_>, Vec<_>) =
             (added.iter()).partition(|one| one.feature == Feature::Newcomers);
         if let Some(timeline) = scenario["timeline"].as_array_mut() {
-            let room = MOST_ITEMS.saturating_sub(timeline.len());
+            let room = MAX_ITEMS.saturating_sub(timeline.len());
             timeline.extend(others.iter().flat_map(|one| one.items(end(one))).take(room));
         }
         let groups = clients.iter().flat_map(|one| one.groups(end(one)));
-        self.admit(&mut scenario, groups);
+        self.add_groups(&mut scenario, groups);
         scenario
     }
 
     /// Adds groups under unused names, so that a search's output can itself be searched.
-    fn admit(&self, scenario: &mut Value, groups: impl Iterator<Item = Value>) {
+    fn add_groups(&self, scenario: &mut Value, groups: impl Iterator<Item = Value>) {
         let is_free = |name: &String| self.plan.groups.iter().all(|group| group.name != *name);
         let names = (1..).map(|n| format!("newcomer-{n}")).filter(is_free);
         if let Some(Value::Array(clients)) = scenario.get_mut("clients") {

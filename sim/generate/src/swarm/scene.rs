@@ -23,16 +23,16 @@ pub struct Scene {
 
 /// The node of a scene that an injection targets.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Side {
+pub enum TargetSide {
     /// The first node involved. Network faults affect the path from it to the second.
     First,
     /// The second node involved. Network faults affect the path from it to the first.
     Second,
 }
 
-impl Side {
+impl TargetSide {
     /// Both sides.
-    pub const BOTH: [Side; 2] = [Side::First, Side::Second];
+    pub const BOTH: [TargetSide; 2] = [TargetSide::First, TargetSide::Second];
 }
 
 impl Scene {
@@ -56,13 +56,13 @@ impl Scene {
     }
 
     /// Returns the primary of `node`, unless that is itself a replica.
-    pub(super) fn above(&self, node: NodeId) -> Option<NodeId> {
+    pub(super) fn root_primary(&self, node: NodeId) -> Option<NodeId> {
         let primary = self.primary_of(node);
         primary.filter(|primary| self.primary_of(*primary).is_none())
     }
 
     /// Returns the target node and its counterpart. They are equal only if there is a single node.
-    pub(super) fn pair(&self, side: Side, draw: &mut Draw) -> (NodeId, NodeId) {
+    pub(super) fn pair(&self, side: TargetSide, draw: &mut Draw) -> (NodeId, NodeId) {
         // Uninvolved nodes are targeted occasionally, too.
         let [first, second] = self.about.map(|node| node.filter(|_| !draw.once_in(8)));
         let first = first.unwrap_or_else(|| self.any(|_| true, draw).unwrap_or(NodeId(0)));
@@ -74,20 +74,21 @@ impl Scene {
             .or_else(|| self.any(|node| node != first, draw))
             .unwrap_or(first);
         match side {
-            Side::First => (first, second),
-            Side::Second => (second, first),
+            TargetSide::First => (first, second),
+            TargetSide::Second => (second, first),
         }
     }
 
     /// Returns a primary and one of its replicas, including `near` if possible.
     pub(super) fn shard(&self, near: NodeId, draw: &mut Draw) -> Option<(NodeId, NodeId)> {
         let is_near = |node| {
-            self.above(node)
+            self.root_primary(node)
                 .is_some_and(|primary| [node, primary].contains(&near))
         };
         let replica = self.any(is_near, draw);
-        let replica = replica.or_else(|| self.any(|node| self.above(node).is_some(), draw))?;
-        Some((self.above(replica)?, replica))
+        let replica =
+            replica.or_else(|| self.any(|node| self.root_primary(node).is_some(), draw))?;
+        Some((self.root_primary(replica)?, replica))
     }
 
     /// Returns a random node that `fits`.

@@ -8,10 +8,10 @@ use rebound_sim::scenario::{Occasion, Plan, Trigger, load, parse};
 use rebound_sim::valkey::NodeId;
 use serde_json::json;
 
-use super::{Aim, Feature, Scene, Side, Swarm};
+use super::{Feature, Injector, Placement, Scene, TargetSide};
 use crate::Draw;
 
-const AIMS: [Aim; 2] = [Aim::Anywhere, Aim::Moments];
+const AIMS: [Placement; 2] = [Placement::Anywhere, Placement::Moments];
 
 /// The library's scenarios, and some that chance has written.
 fn plans() -> Vec<Arc<Plan>> {
@@ -39,7 +39,7 @@ fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
 fn whatever_is_added_the_scenario_is_valid() {
     let mut features = BTreeSet::new();
     for (seed, own) in (0..).zip(plans()) {
-        let swarm = Swarm::new(&own, 4);
+        let swarm = Injector::new(&own, 4);
         let draw = &mut Draw::of(seed, "test");
         for aim in AIMS {
             plan(&swarm.scenario(&swarm.blind(aim, draw)));
@@ -55,9 +55,9 @@ fn whatever_is_added_the_scenario_is_valid() {
         let scenes = [Scene::opening(&own), late];
         for feature in swarm.features() {
             let scene = draw.entry(&scenes);
-            let thing = swarm.aimed((*feature, *draw.entry(&Side::BOTH)), scene, draw);
-            let mut added = swarm.company(&thing, scene, true, draw);
-            added.push(thing);
+            let injection = swarm.aimed((*feature, *draw.entry(&TargetSide::BOTH)), scene, draw);
+            let mut added = swarm.companion_injections(&injection, scene, true, draw);
+            added.push(injection);
             plan(&swarm.scenario(&added));
             features.insert(*feature);
         }
@@ -75,8 +75,12 @@ fn pair(clients: u32) -> Arc<Plan> {
 }
 
 fn with(own: &Arc<Plan>, feature: Feature, scene: &Scene) -> serde_json::Value {
-    let swarm = Swarm::new(own, 1);
-    swarm.scenario(&[swarm.aimed((feature, Side::First), scene, &mut Draw::of(0, "test"))])
+    let swarm = Injector::new(own, 1);
+    swarm.scenario(&[swarm.aimed(
+        (feature, TargetSide::First),
+        scene,
+        &mut Draw::of(0, "test"),
+    )])
 }
 
 #[test]
@@ -97,7 +101,11 @@ fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
     let more = plan(&with(&own, Feature::Newcomers, &Scene::opening(&own)));
     assert_eq!(more.groups[1].name, "newcomer-2");
     assert_eq!(more.groups[1].policy, own.groups[0].policy);
-    let may_come = |own| Swarm::new(own, 1).features().contains(&Feature::Newcomers);
+    let may_come = |own| {
+        Injector::new(own, 1)
+            .features()
+            .contains(&Feature::Newcomers)
+    };
     assert!(may_come(&own));
     assert!(!may_come(&pair(100_000)));
 }

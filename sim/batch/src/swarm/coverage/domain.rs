@@ -5,11 +5,13 @@ use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{Behaviour, Demotion, Gate, Role, WhileInProgress};
 use strum::VariantArray;
 
-use super::Point;
-use super::point::{Carried, InFlight, Outcome, Phase, Purpose, Receiver, Seen};
+use super::CoveragePoint;
+use super::point::{
+    CommandAccess, EventKind, FailoverPhase, GateAction, InFlight, MessageClass, ReceiverRole,
+};
 
 /// The properties of a scenario that rule out coverage points.
-pub(crate) struct Domain {
+pub(crate) struct CoverageDomain {
     /// The run's behaviour and those of individual nodes.
     behaviours: Vec<&'static Behaviour>,
     primaries: usize,
@@ -21,10 +23,10 @@ pub(crate) struct Domain {
     passwords: bool,
 }
 
-impl Domain {
-    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> Domain {
+impl CoverageDomain {
+    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> CoverageDomain {
         let own = plan.nodes.iter().filter_map(|node| node.behaviour);
-        Domain {
+        CoverageDomain {
             behaviours: own.chain([behaviour]).collect(),
             primaries: (plan.nodes.iter())
                 .filter(|node| node.replica_of.is_none())
@@ -38,14 +40,16 @@ impl Domain {
     }
 
     /// Returns the possible phases.
-    pub(crate) fn phases(&self) -> impl Iterator<Item = Phase> {
-        let can_be = |phase: &&Phase| match phase {
-            Phase::Usual | Phase::TooFewPrimaries => true,
-            Phase::TooManyPrimaries => self.several_nodes,
-            Phase::WaitingForSync | Phase::InProgress => self.several_nodes && !self.cluster,
-            Phase::Election => self.cluster || self.sentinels,
+    pub(crate) fn phases(&self) -> impl Iterator<Item = FailoverPhase> {
+        let can_be = |phase: &&FailoverPhase| match phase {
+            FailoverPhase::Usual | FailoverPhase::TooFewPrimaries => true,
+            FailoverPhase::TooManyPrimaries => self.several_nodes,
+            FailoverPhase::WaitingForSync | FailoverPhase::InProgress => {
+                self.several_nodes && !self.cluster
+            }
+            FailoverPhase::Election => self.cluster || self.sentinels,
         };
-        Phase::VARIANTS.iter().filter(can_be).copied()
+        FailoverPhase::VARIANTS.iter().filter(can_be).copied()
     }
 
     /// Returns the possible kinds of message in flight.
@@ -60,90 +64,93 @@ impl Domain {
     }
 
     /// Returns the reachable coverage points.
-    pub(crate) fn points(&self) -> impl Iterator<Item = Point> {
+    pub(crate) fn points(&self) -> impl Iterator<Item = CoveragePoint> {
         let moments = self.phases().flat_map(|phase| {
             let in_flight = self.in_flight();
             in_flight.map(move |in_flight| (phase, in_flight))
         });
         let moments: Vec<_> = moments.collect();
-        self.seen().flat_map(move |seen| {
+        self.event_kinds().flat_map(move |seen| {
             let moments = moments.clone().into_iter();
             let moments = moments.filter(move |(phase, _)| self.can_be(seen, *phase));
-            moments.map(move |(phase, in_flight)| Point::new(seen, phase, in_flight))
+            moments.map(move |(phase, in_flight)| CoveragePoint::new(seen, phase, in_flight))
         })
     }
 
     /// Returns the possible events.
-    pub(crate) fn seen(&self) -> impl Iterator<Item = Seen> {
-        Seen::all().filter(|seen| match *seen {
-            Seen::Decided(_, None, _) => true,
-            Seen::Decided(role, Some((gate, outcome)), purpose) => {
+    pub(crate) fn event_kinds(&self) -> impl Iterator<Item = EventKind> {
+        EventKind::all().filter(|seen| match *seen {
+            EventKind::Decided(_, None, _) => true,
+            EventKind::Decided(role, Some((gate, outcome)), purpose) => {
                 let mut behaviours = self.behaviours.iter();
                 behaviours.any(|one| one.gates.contains(&gate))
                     && self.stops(gate, outcome, role, purpose)
             }
-            Seen::Arrived(receiver, carried) => self.arrives(receiver, carried),
+            EventKind::Arrived(receiver, carried) => self.arrives(receiver, carried),
             // The trace records a shutdown as a crash.
-            Seen::Began(kind) => kind != FaultKind::Shutdown,
-            Seen::Changed => true,
+            EventKind::Began(kind) => kind != FaultKind::Shutdown,
+            EventKind::Changed => true,
         })
     }
 
     /// Returns whether `seen` can occur in `phase`. Nothing occurs at a primary while there is
     /// none.
-    pub(crate) fn can_be(&self, seen: Seen, phase: Phase) -> bool {
+    pub(crate) fn can_be(&self, seen: EventKind, phase: FailoverPhase) -> bool {
         let at_primary = matches!(
             seen,
-            Seen::Decided(Role::Primary, ..) | Seen::Arrived(Receiver::Primary, _)
+            EventKind::Decided(Role::Primary, ..) | EventKind::Arrived(ReceiverRole::Primary, _)
         );
-        phase != Phase::TooFewPrimaries || !at_primary || self.primaries > 1
+        phase != FailoverPhase::TooFewPrimaries || !at_primary || self.primaries > 1
     }
 
     /// Returns whether `gate` can have this outcome for such a command on a node in this role.
-    fn stops(&self, gate: Gate, outcome: Outcome, role: Role, purpose: Purpose) -> bool {
-        let rejects = outcome == Outcome::Rejects;
+    fn stops(&self, gate: Gate, outcome: GateAction, role: Role, purpose: CommandAccess) -> bool {
+        let rejects = outcome == GateAction::Rejects;
         let is_replica = role == Role::Replica;
         match gate {
-            Gate::NoMulti => rejects && purpose == Purpose::Otherwise,
+            Gate::NoMulti => rejects && purpose == CommandAccess::Otherwise,
             Gate::StandaloneRedirect => {
                 let mut behaviours = self.behaviours.iter();
                 let postpones =
                     behaviours.any(|one| one.while_in_progress == WhileInProgress::Postpone);
-                let fits =
-                    outcome == Outcome::Redirects || outcome == Outcome::Postpones && postpones;
+                let fits = outcome == GateAction::Redirects
+                    || outcome == GateAction::Postpones && postpones;
                 fits && is_replica && !self.cluster
             }
-            Gate::MinReplicas => rejects && role == Role::Primary && purpose != Purpose::Reads,
-            Gate::ReadOnlyReplica => rejects && is_replica && purpose != Purpose::Reads,
+            Gate::MinReplicas => {
+                rejects && role == Role::Primary && purpose != CommandAccess::Reads
+            }
+            Gate::ReadOnlyReplica => rejects && is_replica && purpose != CommandAccess::Reads,
             Gate::StaleData => rejects && is_replica,
             Gate::PubSubContext | Gate::Loading | Gate::UnknownCommand => rejects,
-            Gate::ClientPause => outcome == Outcome::Postpones,
-            Gate::ClusterRedirect => self.cluster && outcome != Outcome::Postpones,
+            Gate::ClientPause => outcome == GateAction::Postpones,
+            Gate::ClusterRedirect => self.cluster && outcome != GateAction::Postpones,
             Gate::Authentication => rejects && self.passwords,
         }
     }
 
     /// Returns whether such a message can reach such a receiver.
-    fn arrives(&self, receiver: Receiver, carried: Carried) -> bool {
-        let is_node = matches!(receiver, Receiver::Primary | Receiver::Replica);
+    fn arrives(&self, receiver: ReceiverRole, carried: MessageClass) -> bool {
+        let is_node = matches!(receiver, ReceiverRole::Primary | ReceiverRole::Replica);
         match carried {
-            Carried::Command => is_node && self.clients || self.asks_sentinel(receiver),
-            Carried::Request => is_node || self.asks_sentinel(receiver),
-            Carried::Answer | Carried::Error => match receiver {
-                Receiver::Client => self.clients,
-                Receiver::Primary => self.cluster || self.dials_first(),
-                Receiver::Replica => true,
-                Receiver::Sentinel => self.sentinels,
+            MessageClass::Command => is_node && self.clients || self.asks_sentinel(receiver),
+            MessageClass::Request => is_node || self.asks_sentinel(receiver),
+            MessageClass::Answer | MessageClass::Error => match receiver {
+                ReceiverRole::Client => self.clients,
+                ReceiverRole::Primary => self.cluster || self.dials_first(),
+                ReceiverRole::Replica => true,
+                ReceiverRole::Sentinel => self.sentinels,
             },
-            Carried::Redirect => receiver == Receiver::Client && self.clients,
-            Carried::ReplConf | Carried::Psync => is_node,
-            Carried::HandOver => is_node && self.several_nodes && !self.cluster,
-            Carried::SyncReply | Carried::Stream | Carried::Snapshot => {
-                receiver == Receiver::Replica && self.several_nodes
+            MessageClass::Redirect => receiver == ReceiverRole::Client && self.clients,
+            MessageClass::ReplConf | MessageClass::Psync => is_node,
+            MessageClass::HandOver => is_node && self.several_nodes && !self.cluster,
+            MessageClass::SyncReply | MessageClass::Stream | MessageClass::Snapshot => {
+                receiver == ReceiverRole::Replica && self.several_nodes
             }
-            Carried::Gossip | Carried::Vote | Carried::Failed | Carried::Update => {
-                is_node && self.cluster
-            }
+            MessageClass::Gossip
+            | MessageClass::Vote
+            | MessageClass::Failed
+            | MessageClass::Update => is_node && self.cluster,
         }
     }
 
@@ -153,7 +160,7 @@ impl Domain {
         behaviours.any(|one| one.demotion == Demotion::WhenConnected)
     }
 
-    fn asks_sentinel(&self, receiver: Receiver) -> bool {
-        receiver == Receiver::Sentinel && self.sentinels
+    fn asks_sentinel(&self, receiver: ReceiverRole) -> bool {
+        receiver == ReceiverRole::Sentinel && self.sentinels
     }
 }

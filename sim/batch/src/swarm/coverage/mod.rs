@@ -1,35 +1,35 @@
 //! Coverage of a fault search. A coverage point is a triple: kind of event, failover phase, and
 //! kind of message in flight.
 
+mod abstract_state;
 mod domain;
 mod point;
 mod report;
-mod situation;
-mod watch;
+mod sink;
 
 pub use report::{CoverageReport, Unvisited};
 
-pub(crate) use domain::Domain;
-pub(crate) use situation::{Route, Situation};
-pub(crate) use watch::Watch;
+pub(crate) use abstract_state::{AbstractState, SceneSequence};
+pub(crate) use domain::CoverageDomain;
+pub(crate) use sink::CoverageSink;
 
-use point::{InFlight, POINTS, Phase, Seen};
+use point::{EventKind, FailoverPhase, InFlight, POINTS};
 
 /// The index of a coverage point.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Point(usize);
+pub(crate) struct CoveragePoint(usize);
 
-impl Point {
+impl CoveragePoint {
     #[inline]
-    fn new(seen: Seen, phase: Phase, in_flight: InFlight) -> Point {
-        Point(seen.point(phase, in_flight))
+    fn new(seen: EventKind, phase: FailoverPhase, in_flight: InFlight) -> CoveragePoint {
+        CoveragePoint(seen.point(phase, in_flight))
     }
 }
 
 /// The coverage points and abstract states of one run.
-pub(crate) struct Visited {
+pub(crate) struct RunCoverage {
     pub points: Coverage,
-    pub route: Route,
+    pub route: SceneSequence,
 }
 
 /// A bit set of coverage points.
@@ -44,11 +44,11 @@ impl Default for Coverage {
 
 impl Coverage {
     #[inline]
-    fn insert(&mut self, point: Point) {
+    fn insert(&mut self, point: CoveragePoint) {
         self.0[point.0 / 64] |= 1 << (point.0 % 64);
     }
 
-    fn contains(&self, point: Point) -> bool {
+    fn contains(&self, point: CoveragePoint) -> bool {
         self.0[point.0 / 64] & (1 << (point.0 % 64)) != 0
     }
 

@@ -7,7 +7,7 @@ use strum::{EnumCount, VariantArray};
 /// The failover phase of the whole deployment.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum Phase {
+pub(crate) enum FailoverPhase {
     /// No failover, and as many primaries as at the start.
     #[default]
     Usual,
@@ -43,7 +43,7 @@ pub(crate) enum InFlight {
 /// The role of a message's receiver.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum Receiver {
+pub(crate) enum ReceiverRole {
     Client,
     Primary,
     Replica,
@@ -53,7 +53,7 @@ pub(crate) enum Receiver {
 /// A kind of message.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum Carried {
+pub(crate) enum MessageClass {
     /// An application's command.
     Command,
     /// Any other request.
@@ -78,7 +78,7 @@ pub(crate) enum Carried {
 /// The action of a gate that stops a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum Outcome {
+pub(crate) enum GateAction {
     Redirects,
     Postpones,
     Rejects,
@@ -87,7 +87,7 @@ pub(crate) enum Outcome {
 /// The access class of a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum Purpose {
+pub(crate) enum CommandAccess {
     Reads,
     Writes,
     Otherwise,
@@ -95,11 +95,11 @@ pub(crate) enum Purpose {
 
 /// A kind of event.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Seen {
+pub(crate) enum EventKind {
     /// A node handles a command, which a gate may stop.
-    Decided(Role, Option<(Gate, Outcome)>, Purpose),
+    Decided(Role, Option<(Gate, GateAction)>, CommandAccess),
     /// A message arrives.
-    Arrived(Receiver, Carried),
+    Arrived(ReceiverRole, MessageClass),
     /// A fault begins.
     Began(FaultKind),
     /// The phase or the message in flight changes.
@@ -108,57 +108,62 @@ pub(crate) enum Seen {
 
 const ROLES: [Role; 2] = [Role::Primary, Role::Replica];
 /// The number of gate results, including a pass.
-const ENDS: usize = 1 + Gate::COUNT * Outcome::COUNT;
-const DECIDED: usize = ROLES.len() * ENDS * Purpose::COUNT;
-const ARRIVED: usize = Receiver::COUNT * Carried::COUNT;
+const GATE_RESULTS: usize = 1 + Gate::COUNT * GateAction::COUNT;
+const DECIDED: usize = ROLES.len() * GATE_RESULTS * CommandAccess::COUNT;
+const ARRIVED: usize = ReceiverRole::COUNT * MessageClass::COUNT;
 /// The number of kinds of event.
-const SEEN: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
+const EVENT_KINDS: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
 /// The number of coverage points.
-pub(crate) const POINTS: usize = Phase::COUNT * InFlight::COUNT * SEEN;
+pub(crate) const POINTS: usize = FailoverPhase::COUNT * InFlight::COUNT * EVENT_KINDS;
 
-impl Seen {
+impl EventKind {
     /// Returns all kinds of event, in the order of their numbers.
-    pub(crate) fn all() -> impl Iterator<Item = Seen> {
+    pub(crate) fn all() -> impl Iterator<Item = EventKind> {
         let gates = Gate::ALL.into_iter().flat_map(|gate| {
-            let outcomes = Outcome::VARIANTS.iter();
+            let outcomes = GateAction::VARIANTS.iter();
             outcomes.map(move |outcome| Some((gate, *outcome)))
         });
         let ends: Vec<_> = std::iter::once(None).chain(gates).collect();
         let decided = ROLES.into_iter().flat_map(move |role| {
             let ends = ends.clone().into_iter();
             ends.flat_map(move |end| {
-                let purposes = Purpose::VARIANTS.iter();
-                purposes.map(move |purpose| Seen::Decided(role, end, *purpose))
+                let purposes = CommandAccess::VARIANTS.iter();
+                purposes.map(move |purpose| EventKind::Decided(role, end, *purpose))
             })
         });
-        let arrived = Receiver::VARIANTS.iter().flat_map(|receiver| {
-            let carried = Carried::VARIANTS.iter();
-            carried.map(|carried| Seen::Arrived(*receiver, *carried))
+        let arrived = ReceiverRole::VARIANTS.iter().flat_map(|receiver| {
+            let carried = MessageClass::VARIANTS.iter();
+            carried.map(|carried| EventKind::Arrived(*receiver, *carried))
         });
-        let began = FaultKind::VARIANTS.iter().map(|kind| Seen::Began(*kind));
-        decided.chain(arrived).chain(began).chain([Seen::Changed])
+        let began = FaultKind::VARIANTS
+            .iter()
+            .map(|kind| EventKind::Began(*kind));
+        decided
+            .chain(arrived)
+            .chain(began)
+            .chain([EventKind::Changed])
     }
 
     fn number(self) -> usize {
         match self {
-            Seen::Decided(role, end, purpose) => {
+            EventKind::Decided(role, end, purpose) => {
                 let end = end.map_or(0, |(gate, outcome)| {
-                    1 + gate as usize * Outcome::COUNT + outcome as usize
+                    1 + gate as usize * GateAction::COUNT + outcome as usize
                 });
-                (role as usize * ENDS + end) * Purpose::COUNT + purpose as usize
+                (role as usize * GATE_RESULTS + end) * CommandAccess::COUNT + purpose as usize
             }
-            Seen::Arrived(receiver, carried) => {
-                DECIDED + receiver as usize * Carried::COUNT + carried as usize
+            EventKind::Arrived(receiver, carried) => {
+                DECIDED + receiver as usize * MessageClass::COUNT + carried as usize
             }
-            Seen::Began(kind) => DECIDED + ARRIVED + kind as usize,
-            Seen::Changed => SEEN - 1,
+            EventKind::Began(kind) => DECIDED + ARRIVED + kind as usize,
+            EventKind::Changed => EVENT_KINDS - 1,
         }
     }
 
     /// Returns the index of the point for this event, phase and message in flight.
     #[inline]
-    pub(crate) fn point(self, phase: Phase, in_flight: InFlight) -> usize {
-        (phase as usize * InFlight::COUNT + in_flight as usize) * SEEN + self.number()
+    pub(crate) fn point(self, phase: FailoverPhase, in_flight: InFlight) -> usize {
+        (phase as usize * InFlight::COUNT + in_flight as usize) * EVENT_KINDS + self.number()
     }
 }
 
@@ -168,10 +173,10 @@ mod tests {
 
     #[test]
     fn every_point_has_a_number_of_its_own() {
-        let all: Vec<Seen> = Seen::all().collect();
-        assert_eq!(all.len(), SEEN);
+        let all: Vec<EventKind> = EventKind::all().collect();
+        assert_eq!(all.len(), EVENT_KINDS);
         let mut number = 0;
-        for phase in Phase::VARIANTS {
+        for phase in FailoverPhase::VARIANTS {
             for in_flight in InFlight::VARIANTS {
                 for seen in &all {
                     assert_eq!(seen.point(*phase, *in_flight), number, "{seen:?}");

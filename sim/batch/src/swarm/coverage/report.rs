@@ -7,8 +7,8 @@ use rebound_sim::valkey::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::point::{Carried, Outcome, Phase, Receiver, Seen};
-use super::{Coverage, Domain, Point};
+use super::point::{EventKind, FailoverPhase, GateAction, MessageClass, ReceiverRole};
+use super::{Coverage, CoverageDomain, CoveragePoint};
 
 /// The coverage of a fault search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -38,28 +38,28 @@ pub struct Unvisited {
 
 impl Coverage {
     /// Returns the report for a scenario with this domain.
-    pub(crate) fn report(&self, domain: &Domain, seeds_without_new: u64) -> CoverageReport {
+    pub(crate) fn report(&self, domain: &CoverageDomain, seeds_without_new: u64) -> CoverageReport {
         let in_flight: Vec<_> = domain.in_flight().collect();
         // For each event's description, and each phase in which it is possible: did it occur?
-        let mut rows: BTreeMap<String, BTreeMap<Phase, bool>> = BTreeMap::new();
-        for seen in domain.seen() {
-            let row = rows.entry(in_words(seen)).or_default();
+        let mut rows: BTreeMap<String, BTreeMap<FailoverPhase, bool>> = BTreeMap::new();
+        for seen in domain.event_kinds() {
+            let row = rows.entry(describe_event(seen)).or_default();
             for phase in domain.phases().filter(|phase| domain.can_be(seen, *phase)) {
-                let visits = |in_flight| self.contains(Point::new(seen, phase, in_flight));
+                let visits = |in_flight| self.contains(CoveragePoint::new(seen, phase, in_flight));
                 *row.entry(phase).or_default() |= in_flight.iter().copied().any(visits);
             }
         }
-        let never = |what: &dyn Fn(&BTreeMap<Phase, bool>) -> bool| -> Vec<String> {
+        let never = |what: &dyn Fn(&BTreeMap<FailoverPhase, bool>) -> bool| -> Vec<String> {
             let unseen = rows.iter().filter(|(_, phases)| what(phases));
             unseen.map(|(words, _)| words.clone()).collect()
         };
-        let is_seen = |phases: &BTreeMap<Phase, bool>| phases.values().any(|seen| *seen);
+        let is_seen = |phases: &BTreeMap<FailoverPhase, bool>| phases.values().any(|seen| *seen);
         let at_all = Unvisited {
             phase: "at any time".to_owned(),
             what: never(&|phases| !is_seen(phases)),
         };
         let by_phase = domain.phases().map(|phase| Unvisited {
-            phase: phase_in_words(phase).to_owned(),
+            phase: describe_phase(phase).to_owned(),
             what: never(&|phases| is_seen(phases) && phases.get(&phase) == Some(&false)),
         });
         let never = std::iter::once(at_all).chain(by_phase);
@@ -74,64 +74,64 @@ impl Coverage {
     }
 }
 
-fn phase_in_words(phase: Phase) -> &'static str {
+fn describe_phase(phase: FailoverPhase) -> &'static str {
     match phase {
-        Phase::Usual => "outside failovers",
-        Phase::WaitingForSync => "while waiting-for-sync",
-        Phase::InProgress => "while failover-in-progress",
-        Phase::Election => "during an election",
-        Phase::TooFewPrimaries => "without a primary",
-        Phase::TooManyPrimaries => "with an extra primary",
+        FailoverPhase::Usual => "outside failovers",
+        FailoverPhase::WaitingForSync => "while waiting-for-sync",
+        FailoverPhase::InProgress => "while failover-in-progress",
+        FailoverPhase::Election => "during an election",
+        FailoverPhase::TooFewPrimaries => "without a primary",
+        FailoverPhase::TooManyPrimaries => "with an extra primary",
     }
 }
 
 /// Describes an event, ignoring the command's access class.
-fn in_words(seen: Seen) -> String {
+fn describe_event(seen: EventKind) -> String {
     match seen {
-        Seen::Decided(role, None, _) => format!("a command passes at a {}", role.name()),
-        Seen::Decided(role, Some((gate, outcome)), _) => {
+        EventKind::Decided(role, None, _) => format!("a command passes at a {}", role.name()),
+        EventKind::Decided(role, Some((gate, outcome)), _) => {
             let does = match outcome {
-                Outcome::Redirects => "redirects",
-                Outcome::Postpones => "postpones",
-                Outcome::Rejects => "rejects",
+                GateAction::Redirects => "redirects",
+                GateAction::Postpones => "postpones",
+                GateAction::Rejects => "rejects",
             };
             format!("{} {does} at a {}", gate.name(), role.name())
         }
-        Seen::Arrived(receiver, carried) => {
+        EventKind::Arrived(receiver, carried) => {
             let at = match receiver {
-                Receiver::Client => "client",
-                Receiver::Primary => Role::Primary.name(),
-                Receiver::Replica => Role::Replica.name(),
-                Receiver::Sentinel => "Sentinel",
+                ReceiverRole::Client => "client",
+                ReceiverRole::Primary => Role::Primary.name(),
+                ReceiverRole::Replica => Role::Replica.name(),
+                ReceiverRole::Sentinel => "Sentinel",
             };
-            format!("{} reaches a {at}", carried_in_words(carried))
+            format!("{} reaches a {at}", describe_message(carried))
         }
-        Seen::Began(kind) => fault_in_words(kind).to_owned(),
-        Seen::Changed => "anything".to_owned(),
+        EventKind::Began(kind) => describe_fault(kind).to_owned(),
+        EventKind::Changed => "anything".to_owned(),
     }
 }
 
-fn carried_in_words(carried: Carried) -> &'static str {
+fn describe_message(carried: MessageClass) -> &'static str {
     match carried {
-        Carried::Command => "a client's command",
-        Carried::Request => "another request",
-        Carried::ReplConf => "REPLCONF",
-        Carried::Psync => "PSYNC",
-        Carried::HandOver => "PSYNC … FAILOVER",
-        Carried::Answer => "an answer",
-        Carried::Redirect => "a redirect",
-        Carried::Error => "an error",
-        Carried::SyncReply => "+CONTINUE or +FULLRESYNC",
-        Carried::Stream => "the replication stream",
-        Carried::Snapshot => "a snapshot",
-        Carried::Gossip => "gossip",
-        Carried::Vote => "a vote or a request for one",
-        Carried::Failed => "FAIL",
-        Carried::Update => "UPDATE",
+        MessageClass::Command => "a client's command",
+        MessageClass::Request => "another request",
+        MessageClass::ReplConf => "REPLCONF",
+        MessageClass::Psync => "PSYNC",
+        MessageClass::HandOver => "PSYNC … FAILOVER",
+        MessageClass::Answer => "an answer",
+        MessageClass::Redirect => "a redirect",
+        MessageClass::Error => "an error",
+        MessageClass::SyncReply => "+CONTINUE or +FULLRESYNC",
+        MessageClass::Stream => "the replication stream",
+        MessageClass::Snapshot => "a snapshot",
+        MessageClass::Gossip => "gossip",
+        MessageClass::Vote => "a vote or a request for one",
+        MessageClass::Failed => "FAIL",
+        MessageClass::Update => "UPDATE",
     }
 }
 
-fn fault_in_words(kind: FaultKind) -> &'static str {
+fn describe_fault(kind: FaultKind) -> &'static str {
     match kind {
         FaultKind::Cut => "a cut",
         FaultKind::Clog => "a clog",

@@ -11,12 +11,12 @@ use super::*;
 
 #[test]
 fn no_run_comes_where_none_can() {
-    let all = Phase::VARIANTS.iter().flat_map(|phase| {
+    let all = FailoverPhase::VARIANTS.iter().flat_map(|phase| {
         let in_flight = InFlight::VARIANTS.iter();
-        in_flight.flat_map(move |what| Seen::all().map(move |seen| (seen, *phase, *what)))
+        in_flight.flat_map(move |what| EventKind::all().map(move |seen| (seen, *phase, *what)))
     });
-    let names: BTreeMap<Point, _> = all
-        .map(|(seen, phase, what)| (Point::new(seen, phase, what), (seen, phase, what)))
+    let names: BTreeMap<CoveragePoint, _> = all
+        .map(|(seen, phase, what)| (CoveragePoint::new(seen, phase, what), (seen, phase, what)))
         .collect();
     let mut strangers = BTreeSet::new();
     for seed in 0..300 {
@@ -24,11 +24,11 @@ fn no_run_comes_where_none_can() {
         let plan = Arc::new(parse(&text, "random.json").expect("a scenario"));
         let behaviour = plan.behaviour;
         let mut runner = Runner::new(Arc::clone(&plan), behaviour);
-        let mut watch = Watch::new(&plan);
-        runner.run(seed, &mut watch);
-        let visited = watch.visited().points;
-        let domain = Domain::new(&plan, behaviour);
-        let points: BTreeSet<Point> = domain.points().collect();
+        let mut sink = CoverageSink::new(&plan);
+        runner.run(seed, &mut sink);
+        let visited = sink.visited().points;
+        let domain = CoverageDomain::new(&plan, behaviour);
+        let points: BTreeSet<CoveragePoint> = domain.points().collect();
         let unknown = names
             .keys()
             .filter(|point| visited.contains(**point) && !points.contains(point));

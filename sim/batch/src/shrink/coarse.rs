@@ -13,13 +13,13 @@ use rebound_sim::valkey::Note;
 use rebound_sim::world::{Runner, drawn_faults};
 use serde_json::{Value, json};
 
-use super::edits::{Calm, Edit, limited};
+use super::edits::{ChoiceSet, Edit, limited};
 
-use super::search::Search;
-use super::trial::Candidate;
+use super::candidate::Candidate;
+use super::search::Shrinker;
 
 /// The client that a finding concerns, and its command.
-struct Whose {
+struct AffectedClient {
     name: String,
     group: usize,
     place: usize,
@@ -29,16 +29,16 @@ struct Whose {
     issued: Option<Time>,
 }
 
-impl Whose {
+impl AffectedClient {
     /// Returns `None` if the finding concerns nodes or keys.
-    fn of(finding: &Finding, plan: &Plan) -> Option<Whose> {
+    fn of(finding: &Finding, plan: &Plan) -> Option<AffectedClient> {
         let data = finding.data.as_ref()?;
         let client = data.client?;
         let (group, place) = plan.group_of(client.0);
         let name = plan.client_name(client);
         let command = data.command;
         let command = command.map(|(number, kind)| (number, kind.name().to_ascii_lowercase()));
-        Some(Whose {
+        Some(AffectedClient {
             group,
             place: place as usize,
             command,
@@ -49,59 +49,59 @@ impl Whose {
 }
 
 /// A sink that records when the command is issued.
-struct Watch<'w> {
-    whose: &'w mut Whose,
+struct IssueTimeSink<'w> {
+    affected: &'w mut AffectedClient,
     plan: &'w Plan,
 }
 
-impl Sink for Watch<'_> {
+impl Sink for IssueTimeSink<'_> {
     fn record(&mut self, record: &Record) {
         if let Event::Client(client, client::Note::Issued { command, .. }) = record.event
-            && self.whose.issued.is_none()
+            && self.affected.issued.is_none()
             && self
-                .whose
+                .affected
                 .command
                 .as_ref()
                 .is_some_and(|(number, _)| *number == command)
-            && self.plan.client_name(client) == self.whose.name
+            && self.plan.client_name(client) == self.affected.name
         {
-            self.whose.issued = Some(record.at);
+            self.affected.issued = Some(record.at);
         }
     }
 }
 
 /// Returns the client of the best candidate's finding, and that candidate's plan.
-fn found(search: &Search<'_>) -> Option<(Whose, Arc<Plan>)> {
+fn affected_client(search: &Shrinker<'_>) -> Option<(AffectedClient, Arc<Plan>)> {
     let finding = search.wanted.same.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
-    Some((Whose::of(finding, &plan)?, plan))
+    Some((AffectedClient::of(finding, &plan)?, plan))
 }
 
 /// Keeps only the affected client in each of `scenarios`. The largest reductions come first.
-pub(super) fn only_client(search: &Search<'_>, scenarios: &[&Value]) -> Vec<Edit> {
+pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Edit> {
     let best = &search.best;
-    let Some((mut whose, plan)) = found(search) else {
+    let Some((mut affected, plan)) = affected_client(search) else {
         return Vec::new();
     };
-    let mut watch = Watch {
-        whose: &mut whose,
+    let mut watch = IssueTimeSink {
+        affected: &mut affected,
         plan: &plan,
     };
     Runner::new(Arc::clone(&plan), plan.behaviour).follow(0, &best.choices, &mut watch);
-    let own = Arc::new(renamed(&best.choices, &whose.name));
+    let own = Arc::new(rename_client_choices(&best.choices, &affected.name));
     let mut edits = Vec::new();
     for others in [false, true] {
         for scenario in scenarios {
             let mut add = |group: Value, choices: &Arc<Schedule>| {
                 edits.push(Edit::Run(Candidate {
-                    scenario: whose.alone(scenario, group, others),
+                    scenario: affected.replace_group(scenario, group, others),
                     choices: Arc::clone(choices),
                 }));
             };
-            for (group, commands) in whose.groups(scenario) {
-                add(group, &whose.same_key(&best.choices, commands));
+            for (group, commands) in affected.groups(scenario) {
+                add(group, &affected.same_key(&best.choices, commands));
             }
-            add(whose.group(scenario), &own);
+            add(affected.group(scenario), &own);
         }
     }
     edits
@@ -109,9 +109,9 @@ pub(super) fn only_client(search: &Search<'_>, scenarios: &[&Value]) -> Vec<Edit
 
 /// A sink that records when a role or failover state changes, or a fault begins or ends.
 #[derive(Default)]
-struct Changes(BTreeSet<Time>);
+struct ChangeTimeSink(BTreeSet<Time>);
 
-impl Sink for Changes {
+impl Sink for ChangeTimeSink {
     fn record(&mut self, record: &Record) {
         if let Event::Node(_, Note::Role { .. } | Note::Failover { .. }) | Event::Fault { .. } =
             record.event
@@ -123,13 +123,13 @@ impl Sink for Changes {
 
 /// Returns the first instants at which a run changes state. It skips the start-up, which is the
 /// same without clients.
-fn changes(run: &Candidate) -> BTreeSet<Time> {
+fn change_times(run: &Candidate) -> BTreeSet<Time> {
     const MOST: usize = 8;
     let Some(plan) = run.plan() else {
         return BTreeSet::new();
     };
     let behaviour = plan.behaviour;
-    let mut changes = Changes::default();
+    let mut changes = ChangeTimeSink::default();
     Runner::new(Arc::new(plan), behaviour).follow(0, &run.choices, &mut changes);
     let later = changes
         .0
@@ -140,26 +140,26 @@ fn changes(run: &Candidate) -> BTreeSet<Time> {
 
 /// Issues the command once, timed to arrive just as the state changes in the default run. Some race
 /// windows are shorter than a command's round trip.
-pub(super) fn just_then(search: &Search<'_>) -> Vec<Edit> {
+pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<Edit> {
     let scenario = &search.best.scenario;
-    let Some((mut whose, _)) = found(search) else {
+    let Some((mut affected, _)) = affected_client(search) else {
         return Vec::new();
     };
-    whose.issued = Some(Time::ZERO);
-    let Some((mut one, commands)) = whose.groups(scenario).into_iter().next() else {
+    affected.issued = Some(Time::ZERO);
+    let Some((mut one, commands)) = affected.groups(scenario).into_iter().next() else {
         return Vec::new();
     };
-    let choices = whose.same_key(&search.best.choices, commands);
+    let choices = affected.same_key(&search.best.choices, commands);
     let mut candidate = Candidate {
-        scenario: whose.alone(scenario, one.clone(), false),
+        scenario: affected.replace_group(scenario, one.clone(), false),
         choices: Arc::clone(&choices),
     };
     let mut edits = Vec::new();
-    for at in changes(&candidate) {
+    for at in change_times(&candidate) {
         // The client needs time to connect and complete its handshake.
         for before in (0..25).map(|steps| Duration::micros(steps * 100)) {
             one["arrive"] = json!(at.since(Time::ZERO) - before);
-            candidate.scenario = whose.alone(scenario, one.clone(), false);
+            candidate.scenario = affected.replace_group(scenario, one.clone(), false);
             edits.push(Edit::Run(candidate.clone()));
         }
     }
@@ -188,7 +188,7 @@ pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
             let mut scenario = best.scenario.clone();
             let several = scenario["clients"][index].as_object_mut();
             if several.and_then(|group| group.remove("count")).is_some() {
-                let choices = Arc::new(renamed(&best.choices, client));
+                let choices = Arc::new(rename_client_choices(&best.choices, client));
                 edits.push(Edit::Run(Candidate { scenario, choices }));
             }
         }
@@ -199,7 +199,7 @@ pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
 /// Keeps all clients, with default choices. By default every command is the first of its mix,
 /// usually a read, and all clients act at once. So further variants only write, or keep the
 /// recorded arrival times.
-pub(super) fn calm(scenario: &Value, recorded: &Schedule) -> Vec<Edit> {
+pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec<Edit> {
     let mut writing = scenario.clone();
     let groups = writing.get_mut("clients").and_then(Value::as_array_mut);
     for group in groups.into_iter().flatten() {
@@ -242,7 +242,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
     };
     alone.scenario["clients"] = json!([]);
     let after = [1, 10, 100, 1_000].map(Duration::millis);
-    let instants = changes(&alone);
+    let instants = change_times(&alone);
     let instants = instants
         .iter()
         .flat_map(|at| after.map(|after| at.since(Time::ZERO) + after));
@@ -267,9 +267,9 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
 }
 
 /// Delays each group's arrival to just before or after a state change, the latest first.
-pub(super) fn late(search: &Search<'_>) -> Vec<Edit> {
+pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<Edit> {
     let best = &search.best;
-    let mut instants = changes(best);
+    let mut instants = change_times(best);
     let found = search.wanted.same.find(&search.report);
     instants.extend(found.map(|finding| Time(finding.at_ns)));
     let lead = [100_000, 10_000, 1_000, 0].map(Duration::micros);
@@ -298,7 +298,7 @@ pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
     if !best.choices.choices.keys().any(|name| name.what == "kind") {
         return Vec::new();
     }
-    let choices = Arc::new(Calm::What("kind".to_owned()).without(&best.choices));
+    let choices = Arc::new(ChoiceSet::Kind("kind".to_owned()).without(&best.choices));
     let groups = best.scenario.get("clients").and_then(Value::as_array);
     let mut edits = Vec::new();
     for (index, group) in groups.into_iter().flatten().enumerate() {
@@ -318,7 +318,7 @@ pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
     edits
 }
 
-impl Whose {
+impl AffectedClient {
     /// Returns the client's group, reduced to this client.
     fn group(&self, scenario: &Value) -> Value {
         let mut group = scenario["clients"][self.group].clone();
@@ -333,7 +333,7 @@ impl Whose {
         group
     }
 
-    /// Returns variants of [`Whose::group`], the simplest first: a client that issues only the
+    /// Returns variants of [`AffectedClient::group`], the simplest first: a client that issues only the
     /// command at its original time, or that arrives then. Each comes with its number of commands,
     /// or 0 if that is unchanged.
     fn groups(&self, scenario: &Value) -> Vec<(Value, u32)> {
@@ -385,7 +385,7 @@ impl Whose {
     }
 
     /// Replaces the client's group with `group`, and keeps the other groups if `others` is set.
-    fn alone(&self, scenario: &Value, group: Value, others: bool) -> Value {
+    fn replace_group(&self, scenario: &Value, group: Value, others: bool) -> Value {
         let mut scenario = scenario.clone();
         if others {
             scenario["clients"][self.group] = group
@@ -405,7 +405,7 @@ fn client_of(subject: &str) -> &str {
 
 /// Renames the choices of `client` as if it were the only member of its group, and drops those of
 /// the other members.
-fn renamed(choices: &Schedule, client: &str) -> Schedule {
+fn rename_client_choices(choices: &Schedule, client: &str) -> Schedule {
     let group = client.rsplit_once('/').map_or(client, |(group, _)| group);
     let (of_group, first) = (format!("{group}/"), format!("{group}/0"));
     let rename = |name: &ChoiceName| -> Option<ChoiceName> {
@@ -426,7 +426,7 @@ fn renamed(choices: &Schedule, client: &str) -> Schedule {
 }
 
 /// Returns the scenario with the faults that `seed` schedules as fixed timeline steps.
-pub(super) fn sure_faults(scenario: &Value, plan: &Plan, seed: u64) -> Option<Value> {
+pub(super) fn fix_random_faults(scenario: &Value, plan: &Plan, seed: u64) -> Option<Value> {
     let may = scenario.get("faults")?.get("may")?.as_array()?;
     let mut sure = scenario.clone();
     sure.as_object_mut()?.remove("faults");

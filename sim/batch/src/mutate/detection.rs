@@ -8,14 +8,14 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, Defect};
 use rebound_sim::world::Runner;
 
-use super::report::{Mutated, Outcome, Tried};
-use crate::check::{ExpectationTally, judged_by};
+use super::report::{Mutant, MutantOutcome, ScenarioMutants};
+use crate::check::{ExpectationTally, relax_for};
 use crate::error::Error;
-use crate::guard::{guard, guard_seed};
+use crate::panics::{catch_panic, catch_run_panic};
 use crate::seeds::Seeds;
 
 /// The runs of a scenario under the unmodified model.
-pub(super) struct Sound<'a> {
+pub(super) struct UnmodifiedRuns<'a> {
     /// The scenario, with the event budget for mutants.
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
@@ -23,50 +23,53 @@ pub(super) struct Sound<'a> {
     /// The expectation that a mutant must violate to count as detected.
     expectation: Expectation,
     /// The runs, in the order of seeds.
-    runs: Vec<Seen>,
+    runs: Vec<RunDigest>,
     /// The report, without any mutants yet.
-    pub(super) report: Mutated,
+    pub(super) report: ScenarioMutants,
 }
 
-struct Seen {
+struct RunDigest {
     trace_hash: String,
     found: Vec<String>,
 }
 
-impl<'a> Sound<'a> {
+impl<'a> UnmodifiedRuns<'a> {
     /// Runs the unmodified model.
     ///
     /// # Errors
     /// If it panics.
-    pub(super) fn of(
+    pub(super) fn run(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         seeds: &'a Seeds,
-    ) -> Result<Sound<'a>, Error> {
+    ) -> Result<UnmodifiedRuns<'a>, Error> {
         let mut runner = Runner::new(Arc::clone(plan), behaviour);
-        let mut run = |seed| guard_seed(plan, behaviour, seed, || runner.run(seed, &mut NoTrace));
+        let mut run =
+            |seed| catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace));
         let runs: Vec<RunReport> = seeds.0.clone().map(&mut run).collect::<Result<_, _>>()?;
         let mut written = plan.expect.iter();
         let written = written.find(|expectation| expectation.behaviours.contains(&behaviour));
-        let expectation = written.cloned().unwrap_or_else(|| nothing_else(&runs));
-        let expectation = judged_by(expectation, seeds.count());
+        let expectation = written
+            .cloned()
+            .unwrap_or_else(|| implicit_expectation(&runs));
+        let expectation = relax_for(expectation, seeds.count());
         let mut tally = ExpectationTally::new(&expectation);
         for (seed, run) in seeds.0.clone().zip(&runs) {
             tally.add(seed, run);
         }
-        let report = Mutated {
+        let report = ScenarioMutants {
             scenario: plan.name.clone(),
             behaviour: behaviour.name.to_owned(),
             expected: written.map(|_| tally.expected()),
             unexpected: (!tally.passed()).then(|| tally.found()),
             broken: Vec::new(),
         };
-        let seen = |run: &RunReport| Seen {
+        let seen = |run: &RunReport| RunDigest {
             trace_hash: run.trace_hash.clone(),
             found: run.found().map(str::to_owned).collect(),
         };
-        Ok(Sound {
-            plan: Arc::new(bounded(plan, &runs)),
+        Ok(UnmodifiedRuns {
+            plan: Arc::new(with_event_budget(plan, &runs)),
             behaviour,
             seeds,
             runs: runs.iter().map(seen).collect(),
@@ -77,41 +80,41 @@ impl<'a> Sound<'a> {
 
     /// Injects `defect` and runs the same seeds, stopping as soon as the expectation is certain to
     /// fail.
-    pub(super) fn broken_by(&self, defect: Defect) -> Tried {
+    pub(super) fn try_defect(&self, defect: Defect) -> Mutant {
         let Some(broken) = self.behaviour.broken_by(defect) else {
-            return Tried::plain(defect, Outcome::NotBroken);
+            return Mutant::plain(defect, MutantOutcome::NotBroken);
         };
-        let noticed = |seed: Option<u64>, by: String| Tried {
+        let noticed = |seed: Option<u64>, by: String| Mutant {
             by: Some(by),
             seed: seed.map(|seed| seed.to_string()),
-            ..Tried::plain(defect, Outcome::Noticed)
+            ..Mutant::plain(defect, MutantOutcome::Noticed)
         };
         let mut runner = Runner::new(Arc::clone(&self.plan), broken);
         let mut tally = ExpectationTally::new(&self.expectation);
         let mut reached = false;
         for (seed, sound) in self.seeds.0.clone().zip(&self.runs) {
-            let run = match guard(|| runner.run(seed, &mut NoTrace)) {
+            let run = match catch_panic(|| runner.run(seed, &mut NoTrace)) {
                 Ok(run) => run,
                 // A violated invariant counts as detection, because it would also fail `check`.
                 Err(panic) => return noticed(Some(seed), format!("internal error: {panic}")),
             };
             reached |= run.trace_hash != sound.trace_hash;
             tally.add(seed, &run);
-            if tally.is_lost() {
-                return noticed(Some(seed), difference(&run, sound));
+            if tally.is_refuted_early() {
+                return noticed(Some(seed), describe_difference(&run, sound));
             }
         }
         match (tally.passed(), reached) {
             (false, _) => noticed(tally.culprit(), tally.found()),
-            (true, true) => Tried::plain(defect, Outcome::Unseen),
-            (true, false) => Tried::plain(defect, Outcome::NotReached),
+            (true, true) => Mutant::plain(defect, MutantOutcome::Unseen),
+            (true, false) => Mutant::plain(defect, MutantOutcome::NotReached),
         }
     }
 }
 
 /// Limits mutants to ten times the events of the unmodified model, plus a margin. That is enough to
 /// detect a client that is redirected forever.
-fn bounded(plan: &Plan, runs: &[RunReport]) -> Plan {
+fn with_event_budget(plan: &Plan, runs: &[RunReport]) -> Plan {
     const MORE: u64 = 100_000;
     let most = runs.iter().map(|run| run.events).max().unwrap_or(0);
     let mut plan = plan.clone();
@@ -121,7 +124,7 @@ fn bounded(plan: &Plan, runs: &[RunReport]) -> Plan {
 }
 
 /// Returns the expectation for a scenario that has none: no check fires that is silent in `runs`.
-fn nothing_else(runs: &[RunReport]) -> Expectation {
+fn implicit_expectation(runs: &[RunReport]) -> Expectation {
     let found = |check: &CheckId| {
         runs.iter()
             .any(|run| run.found().any(|it| it == check.name()))
@@ -143,7 +146,7 @@ fn nothing_else(runs: &[RunReport]) -> Expectation {
 }
 
 /// Describes how a mutant's run differs from the unmodified run with the same seed.
-fn difference(run: &RunReport, sound: &Seen) -> String {
+fn describe_difference(run: &RunReport, sound: &RunDigest) -> String {
     let found: Vec<&str> = run.found().collect();
     let new = found
         .iter()

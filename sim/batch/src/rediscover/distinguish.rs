@@ -9,36 +9,36 @@ use rebound_sim::trace::{NoTrace, Record};
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 
-use crate::guard::guard;
-use crate::swarm::hunt::Tried;
+use crate::panics::catch_panic;
+use crate::swarm::fuzzer::ExecutedTrial;
 
 /// The number of random continuations in which a difference must recur. A finding that is equally
 /// likely under both models differs the same way in each with probability at most 1/4.
-const FUTURES: u64 = 6;
+const CONTINUATIONS: u64 = 6;
 
 /// Returns whether the defect causes one model to have a finding in this run that the other lacks.
 ///
 /// Once two models diverge, they also get different random choices. So the difference must persist
 /// when all choices are drawn afresh from that instant. A panic of the mutant also counts.
-pub(super) fn is_told_apart(
-    tried: &Tried,
+pub(super) fn distinguishes(
+    tried: &ExecutedTrial,
     sound: &'static Behaviour,
     broken: &'static Behaviour,
 ) -> bool {
     let seed = tried.trial.seed;
     let world = |behaviour| Runner::new(Arc::clone(&tried.plan), behaviour);
-    let differs = guard(|| {
+    let differs = catch_panic(|| {
         let mut broken = world(broken);
-        let mut differences = between(&tried.report, &broken.run(seed, &mut NoTrace));
+        let mut differences = finding_differences(&tried.report, &broken.run(seed, &mut NoTrace));
         if differences.is_empty() {
             return false;
         }
         let mut worlds = [world(sound), broken];
-        let at = parting(&mut worlds, seed);
-        (1..=FUTURES).all(|future| {
+        let at = divergence_time(&mut worlds, seed);
+        (1..=CONTINUATIONS).all(|future| {
             let run = |world: &mut Runner| world.with_future(seed, (at, future), &mut NoTrace);
             let [sound, broken] = worlds.each_mut().map(run);
-            differences = &differences & &between(&sound, &broken);
+            differences = &differences & &finding_differences(&sound, &broken);
             !differences.is_empty()
         })
     });
@@ -46,7 +46,7 @@ pub(super) fn is_told_apart(
 }
 
 /// Returns the time at which the two traces of `seed` first differ.
-fn parting(worlds: &mut [Runner; 2], seed: u64) -> Time {
+fn divergence_time(worlds: &mut [Runner; 2], seed: u64) -> Time {
     let [one, other] = worlds.each_mut().map(|world| {
         let mut trace: Vec<Record> = Vec::new();
         world.run(seed, &mut trace);
@@ -57,7 +57,7 @@ fn parting(worlds: &mut [Runner; 2], seed: u64) -> Time {
 }
 
 /// Returns the checks and causes that only one run has, each with `true` if that run is `one`.
-fn between(one: &RunReport, other: &RunReport) -> BTreeSet<(String, bool)> {
+fn finding_differences(one: &RunReport, other: &RunReport) -> BTreeSet<(String, bool)> {
     let [one, other] = [one, other].map(|report| -> BTreeSet<String> {
         let checks = report.causes.iter();
         let checks = checks.filter(|(check, _)| *check != CheckId::BudgetExceeded.name());

@@ -1,4 +1,4 @@
-//! The corpus: the abstract states that a search has reached, a run that leads to each, and the
+//! The corpus: the abstract states that a search has reached, a run that entries to each, and the
 //! injections tried there.
 //!
 //! A trial returns to a state by repeating the run that reached it, then injects something not yet
@@ -12,77 +12,77 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_generate::Draw;
-use rebound_generate::swarm::{Disturbance, Feature, Scene, Side, Swarm};
+use rebound_generate::swarm::{Feature, Injection, Injector, Scene, TargetSide};
 
-use super::coverage::{Route, Situation};
+use super::coverage::{AbstractState, SceneSequence};
 use super::trial::Trial;
 
 /// The maximum number of entries, which bounds the memory of a search.
-const MOST_LEADS: usize = 4_096;
+const MAX_ENTRIES: usize = 4_096;
 
 /// A trial with its scenes, each paired with the index of its corpus entry.
-struct Path {
+struct CorpusRun {
     trial: Trial,
     scenes: Vec<(usize, Scene)>,
 }
 
 /// The record of one abstract state.
-struct Lead {
+struct CorpusEntry {
     /// A run that reached the state with the fewest injections. `scene` indexes its scenes.
-    path: Arc<Path>,
+    path: Arc<CorpusRun>,
     scene: usize,
     /// The number of injections needed to reach the state.
     depth: usize,
-    is_delicate: bool,
+    in_failover: bool,
     /// The injections not yet tried here. The list is refilled when it runs out.
-    untried: Vec<(Feature, Side)>,
+    untried: Vec<(Feature, TargetSide)>,
     /// The number of trials that returned here. `gains` of them found something new.
     tries: u64,
     gains: u64,
 }
 
 #[derive(Default)]
-pub(super) struct Leads {
-    places: BTreeMap<Situation, usize>,
-    leads: Vec<Lead>,
+pub(super) struct Corpus {
+    indices: BTreeMap<AbstractState, usize>,
+    entries: Vec<CorpusEntry>,
 }
 
-impl Leads {
+impl Corpus {
     pub(super) fn is_empty(&self) -> bool {
-        self.leads.is_empty()
+        self.entries.is_empty()
     }
 
     /// Adds the states of a run. `is_new` says whether the run found something new.
-    pub(super) fn add(&mut self, trial: &Trial, route: &Route, is_new: bool) {
-        if let Some(lead) = trial.lead {
-            self.leads[lead].gains += u64::from(is_new);
+    pub(super) fn add(&mut self, trial: &Trial, route: &SceneSequence, is_new: bool) {
+        if let Some(entry) = trial.entry {
+            self.entries[entry].gains += u64::from(is_new);
         }
         let mut scenes = Vec::new();
-        let mut delicate = Vec::new();
-        for (situation, scene) in route {
-            let next = self.places.len();
-            let place = match self.places.entry(situation.clone()) {
+        let mut critical = Vec::new();
+        for (state, scene) in route {
+            let next = self.indices.len();
+            let index = match self.indices.entry(state.clone()) {
                 Entry::Occupied(known) => *known.get(),
-                Entry::Vacant(new) if next < MOST_LEADS => *new.insert(next),
+                Entry::Vacant(new) if next < MAX_ENTRIES => *new.insert(next),
                 Entry::Vacant(_) => continue,
             };
-            scenes.push((place, scene.clone()));
-            delicate.push(situation.is_delicate());
+            scenes.push((index, scene.clone()));
+            critical.push(state.in_failover());
         }
         let trial = trial.clone();
-        let path = Arc::new(Path { trial, scenes });
-        for (scene, (place, _)) in path.scenes.iter().enumerate() {
+        let path = Arc::new(CorpusRun { trial, scenes });
+        for (scene, (index, _)) in path.scenes.iter().enumerate() {
             let (depth, path) = (path.up_to(scene).count(), Arc::clone(&path));
-            match self.leads.get_mut(*place) {
-                Some(lead) if lead.depth < depth => {}
+            match self.entries.get_mut(*index) {
+                Some(entry) if entry.depth < depth => {}
                 // Its later scenes would depend on injections that are not repeated.
-                Some(lead) if lead.depth == depth && depth < path.trial.added.len() => {}
-                Some(lead) => (lead.path, lead.scene, lead.depth) = (path, scene, depth),
-                None => self.leads.push(Lead {
+                Some(entry) if entry.depth == depth && depth < path.trial.added.len() => {}
+                Some(entry) => (entry.path, entry.scene, entry.depth) = (path, scene, depth),
+                None => self.entries.push(CorpusEntry {
                     path,
                     scene,
                     depth,
-                    is_delicate: delicate[scene],
+                    in_failover: critical[scene],
                     untried: Vec::new(),
                     tries: 0,
                     gains: 0,
@@ -93,28 +93,28 @@ impl Leads {
 
     /// Returns a trial that goes back to a state and injects something there, or `None` if nothing
     /// can be injected. The remaining budget goes to other states of the same run.
-    pub(super) fn follow(&mut self, swarm: &Swarm, draw: &mut Draw) -> Option<Trial> {
-        let place = self.choose(swarm.budget(), draw)?;
-        let lead = &mut self.leads[place];
-        lead.tries += 1;
-        let path = Arc::clone(&lead.path);
-        let scene = &path.scenes[lead.scene].1;
-        let thing = swarm.aimed(lead.next(swarm, draw)?, scene, draw);
-        let company = swarm.company(&thing, scene, !lead.is_delicate, draw);
+    pub(super) fn follow(&mut self, swarm: &Injector, draw: &mut Draw) -> Option<Trial> {
+        let index = self.choose(swarm.budget(), draw)?;
+        let entry = &mut self.entries[index];
+        entry.tries += 1;
+        let path = Arc::clone(&entry.path);
+        let scene = &path.scenes[entry.scene].1;
+        let injection = swarm.aimed(entry.next(swarm, draw)?, scene, draw);
+        let companions = swarm.companion_injections(&injection, scene, !entry.in_failover, draw);
         let added = path
-            .up_to(lead.scene)
+            .up_to(entry.scene)
             .cloned()
-            .chain([thing])
-            .chain(company);
-        let mut added: Vec<Disturbance> = added.take(swarm.budget()).collect();
+            .chain([injection])
+            .chain(companions);
+        let mut added: Vec<Injection> = added.take(swarm.budget()).collect();
         while added.len() < swarm.budget() {
             let (other, scene) = self.elsewhere(&path, draw)?;
-            added.push(swarm.aimed(self.leads[*other].next(swarm, draw)?, scene, draw));
+            added.push(swarm.aimed(self.entries[*other].next(swarm, draw)?, scene, draw));
         }
         Some(Trial {
             added,
             seed: path.trial.seed,
-            lead: Some(place),
+            entry: Some(index),
         })
     }
 
@@ -122,16 +122,17 @@ impl Leads {
     /// that need one, and so on: deeper states are more numerous and each matters less.
     fn choose(&self, budget: usize, draw: &mut Draw) -> Option<usize> {
         let deepest = (1..budget).take_while(|_| draw.once_in(5)).count();
-        let weight = |lead: &Lead| u64::from(lead.depth <= deepest) * lead.weight();
-        weighted(&self.leads, weight, draw)
+        let weight = |entry: &CorpusEntry| u64::from(entry.depth <= deepest) * entry.weight();
+        weighted(&self.entries, weight, draw)
     }
 
     /// Picks a scene of `path`: either one during a failover, or any, weighted by duration.
-    fn elsewhere<'p>(&self, path: &'p Path, draw: &mut Draw) -> Option<&'p (usize, Scene)> {
+    fn elsewhere<'p>(&self, path: &'p CorpusRun, draw: &mut Draw) -> Option<&'p (usize, Scene)> {
         let aims = draw.once_in(2);
-        let delicate = |(place, _): &(usize, _)| u64::from(aims && self.leads[*place].is_delicate);
+        let critical =
+            |(index, _): &(usize, _)| u64::from(aims && self.entries[*index].in_failover);
         let length = |(_, scene): &(_, Scene)| scene.until.since(scene.from).as_nanos();
-        let drawn = weighted(&path.scenes, delicate, draw);
+        let drawn = weighted(&path.scenes, critical, draw);
         let drawn = drawn.or_else(|| weighted(&path.scenes, length, draw))?;
         path.scenes.get(drawn)
     }
@@ -148,28 +149,28 @@ fn weighted<T>(all: &[T], weight: impl Fn(&T) -> u64, draw: &mut Draw) -> Option
     })
 }
 
-impl Path {
+impl CorpusRun {
     /// Returns the injections that precede a scene.
-    fn up_to(&self, scene: usize) -> impl Iterator<Item = &Disturbance> {
+    fn up_to(&self, scene: usize) -> impl Iterator<Item = &Injection> {
         let from = self.scenes[scene].1.from;
-        (self.trial.added.iter()).filter(move |thing| thing.begins_by(from))
+        (self.trial.added.iter()).filter(move |injection| injection.begins_by(from))
     }
 }
 
-impl Lead {
+impl CorpusEntry {
     /// Estimates the chance that the next try finds something new, by Laplace's rule of succession.
     /// A short state outside a failover, such as a replica reconnecting, counts a tenth.
     fn weight(&self) -> u64 {
         let scene = &self.path.scenes[self.scene].1;
         let is_long = scene.until.since(scene.from) >= Duration::millis(500);
-        let worth = if self.is_delicate || is_long { 10 } else { 1 };
+        let worth = if self.in_failover || is_long { 10 } else { 1 };
         worth * (1 + 1_000_000 * (1 + self.gains) / (2 + self.tries))
     }
 
     /// Picks an injection that has not been tried here.
-    fn next(&mut self, swarm: &Swarm, draw: &mut Draw) -> Option<(Feature, Side)> {
+    fn next(&mut self, swarm: &Injector, draw: &mut Draw) -> Option<(Feature, TargetSide)> {
         if self.untried.is_empty() {
-            let at_both = |feature: &Feature| Side::BOTH.map(|side| (*feature, side));
+            let at_both = |feature: &Feature| TargetSide::BOTH.map(|side| (*feature, side));
             self.untried = swarm.features().iter().flat_map(at_both).collect();
         }
         let last = self.untried.len().checked_sub(1)?;

@@ -4,13 +4,13 @@ use rebound_sim::results::Finding;
 use rebound_view::{StoryFilter, StoryKind, StoryLine, StorySink};
 
 use crate::error::Error;
-use crate::verify::Case;
+use crate::verify::RunSpec;
 
-/// The run's story, with the commands of the finding's client.
+/// Returns the run's story, with the commands of the finding's client.
 ///
 /// # Errors
 /// If the model panics.
-pub(crate) fn story(case: &Case, finding: &Finding) -> Result<Vec<StoryLine>, Error> {
+pub(crate) fn story(case: &RunSpec, finding: &Finding) -> Result<Vec<StoryLine>, Error> {
     let mut filter = StoryFilter::story(finding.client_id().into_iter().collect());
     filter.kinds.retain(|kind| *kind != StoryKind::Log);
     let mut sink = StorySink::new(&case.plan, case.behaviour, filter, Vec::new());
@@ -22,7 +22,7 @@ pub(crate) fn story(case: &Case, finding: &Finding) -> Result<Vec<StoryLine>, Er
 ///
 /// It drops the nodes' start-up before the first step, keeps only a node's longest line per
 /// instant, and finally cuts out the middle.
-pub(crate) fn in_brief(story: Vec<StoryLine>) -> Vec<StoryLine> {
+pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
     const MOST: usize = 10;
     const LAST: usize = 4;
     let told = |line: &StoryLine| match line.kind {

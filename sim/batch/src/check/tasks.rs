@@ -9,29 +9,29 @@ use rebound_sim::scenario::{Plan, behaviour_named, load, quoted};
 use rebound_sim::valkey::Behaviour;
 
 use super::CheckError;
-use super::location::Location;
+use super::location::FileLocation;
 use crate::error::Error;
 
 /// One regression entry, or one expectation under one behaviour.
 #[derive(Clone, Debug)]
-pub struct Item {
+pub struct CheckTask {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
     /// The entry or expectation to check.
-    pub what: What,
+    pub what: TaskSubject,
     /// The place that declares it.
-    pub location: Location,
+    pub location: FileLocation,
 }
 
-impl Item {
+impl CheckTask {
     /// Makes the item run on `servers`, if there are real ones. Returns whether it applies at all.
     pub(super) fn retarget(&mut self, servers: Option<&'static Behaviour>) -> bool {
-        let (Some(servers), What::Expectation(place, _)) = (servers, &self.what) else {
+        let (Some(servers), TaskSubject::Expectation(index, _)) = (servers, &self.what) else {
             return self.plan.needs_real_servers().is_none();
         };
-        let for_any = self.plan.written["expect"][*place]["behaviours"].is_null();
+        let for_any = self.plan.written["expect"][*index]["behaviours"].is_null();
         let applies = for_any || self.behaviour.name == servers.name_in_scenarios();
         self.behaviour = servers;
         applies
@@ -40,7 +40,7 @@ impl Item {
 
 /// The subject of a check task.
 #[derive(Clone, Debug)]
-pub enum What {
+pub enum TaskSubject {
     /// A seed of the regression file.
     Seed(u64, Regression),
     /// The index of an expectation in the plan, and the number of seeds to run, counting from 0.
@@ -49,24 +49,24 @@ pub enum What {
 
 /// An error in a scenario or in the regression file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct FileProblem {
     /// The place of the error.
-    pub location: Location,
+    pub location: FileLocation,
     /// The error message.
     pub message: String,
 }
 
 /// The problems found so far.
 #[derive(Default)]
-struct Met {
+struct Problems {
     first: Option<Error>,
-    mistakes: Vec<Mistake>,
+    mistakes: Vec<FileProblem>,
 }
 
-impl Met {
+impl Problems {
     /// Records a problem once, even if its scenario is read twice.
-    fn note(&mut self, location: Location, error: Error) {
-        let mistake = Mistake {
+    fn note(&mut self, location: FileLocation, error: Error) {
+        let mistake = FileProblem {
             location,
             message: error.to_string(),
         };
@@ -77,16 +77,16 @@ impl Met {
     }
 
     /// Returns the value of `read`, or records its error.
-    fn take<T>(&mut self, read: Result<T, (Location, Error)>) -> Option<T> {
+    fn take<T>(&mut self, read: Result<T, (FileLocation, Error)>) -> Option<T> {
         read.map_err(|(location, error)| self.note(location, error))
             .ok()
     }
 }
 
-fn scenario(path: &Path) -> Result<Arc<Plan>, (Location, Error)> {
+fn load_scenario(path: &Path) -> Result<Arc<Plan>, (FileLocation, Error)> {
     load(path)
         .map(Arc::new)
-        .map_err(|error| (Location::of_error(&error), error.into()))
+        .map_err(|error| (FileLocation::of_error(&error), error.into()))
 }
 
 /// Returns the path of the regression file in a folder of scenarios.
@@ -124,36 +124,40 @@ pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
 ///
 /// # Errors
 /// With every problem in the files.
-pub fn all(folder: &Path, seeds: u64, regressions: &[Regression]) -> Result<Vec<Item>, CheckError> {
-    let mut met = Met::default();
+pub fn discover(
+    folder: &Path,
+    seeds: u64,
+    regressions: &[Regression],
+) -> Result<Vec<CheckTask>, CheckError> {
+    let mut problems = Problems::default();
     let files = scenario_files(folder).unwrap_or_else(|failure| {
-        met.note(Location::of(folder), failure);
+        problems.note(FileLocation::of(folder), failure);
         Vec::new()
     });
-    let mut items = kept(folder, regressions, &files, &mut met);
+    let mut items = regression_tasks(folder, regressions, &files, &mut problems);
     for path in &files {
-        items.extend(expected(path, seeds, &mut met));
+        items.extend(expectation_tasks(path, seeds, &mut problems));
     }
-    match met.first {
+    match problems.first {
         None => Ok(items),
         Some(error) => Err(CheckError {
             error,
-            mistakes: met.mistakes,
+            mistakes: problems.mistakes,
             items: Vec::new(),
         }),
     }
 }
 
 /// The position of an entry in the regression file.
-struct Entry<'a> {
+struct EntryPosition<'a> {
     file: &'a Path,
     json: Option<&'a str>,
     number: usize,
 }
 
-impl Entry<'_> {
-    fn location(&self) -> Location {
-        Location::inside(self.file, self.json, &self.path())
+impl EntryPosition<'_> {
+    fn location(&self) -> FileLocation {
+        FileLocation::inside(self.file, self.json, &self.path())
     }
 
     fn path(&self) -> String {
@@ -162,9 +166,9 @@ impl Entry<'_> {
 
     /// Returns an error for `field`. It points at the regression file even if `why` concerns
     /// another file, because the entry is what needs fixing.
-    fn mistake(&self, field: &str, why: impl fmt::Display) -> (Location, Error) {
+    fn field_error(&self, field: &str, why: impl fmt::Display) -> (FileLocation, Error) {
         let path = format!("{}.{field}", self.path());
-        let location = Location::inside(self.file, self.json, &path);
+        let location = FileLocation::inside(self.file, self.json, &path);
         let error = Error::Input(format!("{location}: {path}: {why}"));
         (location, error)
     }
@@ -172,37 +176,46 @@ impl Entry<'_> {
 
 /// Returns a task for each regression entry. An error in one of the folder's own scenarios is
 /// attributed to that scenario.
-fn kept(folder: &Path, regressions: &[Regression], files: &[PathBuf], met: &mut Met) -> Vec<Item> {
+fn regression_tasks(
+    folder: &Path,
+    regressions: &[Regression],
+    files: &[PathBuf],
+    problems: &mut Problems,
+) -> Vec<CheckTask> {
     let file = regression_file(folder);
     let json = std::fs::read_to_string(&file).ok();
     let mut items = Vec::new();
     for (number, regression) in regressions.iter().enumerate() {
-        let entry = Entry {
+        let entry = EntryPosition {
             file: &file,
             json: json.as_deref(),
             number,
         };
         let path = folder.join(&regression.scenario);
-        let plan = scenario(&path).map_err(|(location, error)| {
+        let plan = load_scenario(&path).map_err(|(location, error)| {
             if files.contains(&path) {
                 (location, error)
             } else {
-                entry.mistake("scenario", error)
+                entry.field_error("scenario", error)
             }
         });
         let seed = regression.seed.parse().map_err(|_| {
             let found = quoted(&regression.seed);
             let why = format!("found {found}, expected a seed: a whole number from 0 to 2^64-1");
-            entry.mistake("seed", why)
+            entry.field_error("seed", why)
         });
         let behaviour = behaviour_named(&regression.behaviour)
-            .map_err(|problem| entry.mistake("behaviour", problem));
-        let (plan, seed, behaviour) = (met.take(plan), met.take(seed), met.take(behaviour));
+            .map_err(|problem| entry.field_error("behaviour", problem));
+        let (plan, seed, behaviour) = (
+            problems.take(plan),
+            problems.take(seed),
+            problems.take(behaviour),
+        );
         if let (Some(plan), Some(seed), Some(behaviour)) = (plan, seed, behaviour) {
-            items.push(Item {
+            items.push(CheckTask {
                 plan,
                 behaviour,
-                what: What::Seed(seed, regression.clone()),
+                what: TaskSubject::Seed(seed, regression.clone()),
                 location: entry.location(),
             });
         }
@@ -211,18 +224,18 @@ fn kept(folder: &Path, regressions: &[Regression], files: &[PathBuf], met: &mut 
 }
 
 /// Returns a task for each expectation and behaviour of the scenario at `path`.
-fn expected(path: &Path, seeds: u64, met: &mut Met) -> Vec<Item> {
-    let Some(plan) = met.take(scenario(path)) else {
+fn expectation_tasks(path: &Path, seeds: u64, problems: &mut Problems) -> Vec<CheckTask> {
+    let Some(plan) = problems.take(load_scenario(path)) else {
         return Vec::new();
     };
     let json = std::fs::read_to_string(path).ok();
     let mut items = Vec::new();
     for (number, expectation) in plan.expect.iter().enumerate() {
-        let location = Location::inside(path, json.as_deref(), &format!("expect[{number}]"));
-        items.extend(expectation.behaviours.iter().map(|behaviour| Item {
+        let location = FileLocation::inside(path, json.as_deref(), &format!("expect[{number}]"));
+        items.extend(expectation.behaviours.iter().map(|behaviour| CheckTask {
             plan: Arc::clone(&plan),
             behaviour,
-            what: What::Expectation(number, seeds),
+            what: TaskSubject::Expectation(number, seeds),
             location: location.clone(),
         }));
     }

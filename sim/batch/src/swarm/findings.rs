@@ -12,17 +12,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::SwarmOptions;
-use super::hunt::{Hunt, Tried, kinds};
+use super::fuzzer::{ExecutedTrial, Fuzzer, signatures};
 use super::trial::Trial;
 use crate::error::Error;
-use crate::pool::Stop;
+use crate::pool::StopFlag;
 use crate::shrink;
 use crate::verify::mismatch;
 
 /// A kind of finding, with the ways to trigger it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Find {
+#[serde(rename = "Find", deny_unknown_fields)]
+pub struct SwarmFinding {
     /// The finding's signature.
     pub same: Same,
     /// The number of runs that had it.
@@ -30,13 +30,13 @@ pub struct Find {
     /// The first seed of the search that had it, as a decimal string.
     pub first_seed: String,
     /// Its trigger sets, at least one, smallest first. None is a superset of another.
-    pub ways: Vec<Way>,
+    pub ways: Vec<TriggerSet>,
 }
 
 /// A minimal set of injected faults and commands that triggers a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Way {
+#[serde(rename = "Way", deny_unknown_fields)]
+pub struct TriggerSet {
     /// The kinds of injection, such as `reset`. Removing any one injection makes the finding
     /// disappear for this seed, unless the search was stopped during minimisation. Empty if the
     /// base scenario has the finding.
@@ -47,10 +47,10 @@ pub struct Way {
     pub scenario: Value,
 }
 
-impl Find {
+impl SwarmFinding {
     /// Returns the relative path for one of its trigger sets, such as
     /// `two-primaries-one-written/reset.json`.
-    pub fn path(&self, way: &Way) -> PathBuf {
+    pub fn path(&self, way: &TriggerSet) -> PathBuf {
         self.folder().join(way.name() + ".json")
     }
 
@@ -65,7 +65,7 @@ impl Find {
     }
 }
 
-impl Way {
+impl TriggerSet {
     /// Returns the kinds of injection as one word, such as `clog+force`, or `nothing`.
     pub fn name(&self) -> String {
         if self.needs.is_empty() {
@@ -86,34 +86,34 @@ impl Way {
 const COMMON: u64 = 100;
 
 /// Until a finding has this many trigger sets, every run that none of them explains is minimised.
-const FEW_WAYS: usize = 12;
+const FEW_SETS: usize = 12;
 
-type Needs = BTreeSet<&'static str>;
+type FeatureSet = BTreeSet<&'static str>;
 
-fn needs(trial: &Trial) -> Needs {
-    (trial.added.iter().map(|thing| thing.feature.name())).collect()
+fn needs(trial: &Trial) -> FeatureSet {
+    (trial.added.iter().map(|injection| injection.feature.name())).collect()
 }
 
 /// The findings of a search so far.
 #[derive(Default)]
-pub(super) struct Finds(BTreeMap<Same, Known>);
+pub(super) struct FindingLog(BTreeMap<Same, FindingRecord>);
 
-struct Known {
+struct FindingRecord {
     first_seed: u64,
     runs: u64,
-    ways: BTreeMap<Needs, Trial>,
+    ways: BTreeMap<FeatureSet, Trial>,
 }
 
-impl Known {
+impl FindingRecord {
     /// Returns whether no known trigger set is a subset of `needs`.
-    fn lacks(&self, needs: &Needs) -> bool {
+    fn lacks(&self, needs: &FeatureSet) -> bool {
         !self.ways.keys().any(|way| way.is_subset(needs))
     }
 
     /// Returns `trial` with every known trigger set broken up, or `None` if this seed is not
     /// sampled.
-    fn otherwise(&self, seed: u64, trial: &Trial) -> Option<Trial> {
-        let is_unexplained = self.ways.len() < FEW_WAYS && self.lacks(&needs(trial));
+    fn without_known_sets(&self, seed: u64, trial: &Trial) -> Option<Trial> {
+        let is_unexplained = self.ways.len() < FEW_SETS && self.lacks(&needs(trial));
         if !is_unexplained && !seed.is_multiple_of(1 + self.runs / COMMON) {
             return None;
         }
@@ -121,9 +121,10 @@ impl Known {
         for way in self.ways.keys() {
             if way.is_subset(&needs(&rest)) {
                 // The first injections of a trial are the targeted ones, so the last one goes.
-                let mut names = rest.added.iter().map(|thing| thing.feature.name());
+                let mut names = rest.added.iter().map(|injection| injection.feature.name());
                 let last = names.rfind(|name| way.contains(name))?;
-                rest.added.retain(|thing| thing.feature.name() != last);
+                rest.added
+                    .retain(|injection| injection.feature.name() != last);
             }
         }
         Some(rest)
@@ -131,9 +132,9 @@ impl Known {
 }
 
 /// The signatures of a run's findings, each with a minimal trial if that may be a new trigger set.
-pub(super) struct Examined(Vec<(Same, Option<Trial>)>);
+pub(super) struct MinimisedFindings(Vec<(Same, Option<Trial>)>);
 
-impl Finds {
+impl FindingLog {
     /// Minimises the findings of a run, until `stop` is set. A run with a new kind of finding is
     /// first repeated in a fresh world.
     ///
@@ -141,14 +142,14 @@ impl Finds {
     /// If the repeated run has a different trace.
     pub(super) fn examine(
         &self,
-        hunt: &Hunt,
+        fuzzer: &Fuzzer,
         seed: u64,
-        tried: &Tried,
-        stop: &Stop,
-    ) -> Result<Examined, Error> {
-        let found = kinds(&tried.report);
+        tried: &ExecutedTrial,
+        stop: &StopFlag,
+    ) -> Result<MinimisedFindings, Error> {
+        let found = signatures(&tried.report);
         if found.iter().any(|same| !self.0.contains_key(same)) {
-            let (once, again) = (&tried.report, hunt.report(&tried.trial)?);
+            let (once, again) = (&tried.report, fuzzer.report(&tried.trial)?);
             if again.trace_hash != once.trace_hash {
                 let text = mismatch(tried.trial.seed, &once.trace_hash, &again.trace_hash);
                 return Err(Error::Nondeterminism(text));
@@ -162,7 +163,7 @@ impl Finds {
                 return false;
             }
             let place = known.unwrap_or_else(|| {
-                let found = hunt.report(trial).map(|report| kinds(&report));
+                let found = fuzzer.report(trial).map(|report| signatures(&report));
                 smaller.push((trial.clone(), found.unwrap_or_default()));
                 smaller.len() - 1
             });
@@ -171,19 +172,19 @@ impl Finds {
         let examined = found.into_iter().map(|same| {
             let rest = match self.0.get(&same) {
                 None => Some(tried.trial.clone()),
-                Some(known) => known.otherwise(seed, &tried.trial),
+                Some(known) => known.without_known_sets(seed, &tried.trial),
             };
             let rest = rest.filter(|rest| shows(rest, &same));
-            let least = rest.map(|rest| rest.least(|fewer| shows(fewer, &same)));
+            let least = rest.map(|rest| rest.minimise(|fewer| shows(fewer, &same)));
             (same, least)
         });
-        Ok(Examined(examined.collect()))
+        Ok(MinimisedFindings(examined.collect()))
     }
 
     /// Adds the run of a seed. Seeds must be added in ascending order.
-    pub(super) fn add(&mut self, seed: u64, examined: Examined) {
+    pub(super) fn add(&mut self, seed: u64, examined: MinimisedFindings) {
         for (same, least) in examined.0 {
-            let known = self.0.entry(same).or_insert_with(|| Known {
+            let known = self.0.entry(same).or_insert_with(|| FindingRecord {
                 first_seed: seed,
                 runs: 0,
                 ways: BTreeMap::new(),
@@ -198,18 +199,18 @@ impl Finds {
         }
     }
 
-    pub(super) fn report(&self, options: &SwarmOptions, hunt: &Hunt) -> Vec<Find> {
+    pub(super) fn report(&self, options: &SwarmOptions, fuzzer: &Fuzzer) -> Vec<SwarmFinding> {
         let mut all: Vec<_> = self.0.iter().collect();
         all.sort_by_key(|(_, known)| known.first_seed);
         let finds = all.into_iter().map(|(same, known)| {
-            let ways = known.ways.iter().map(|(needs, trial)| Way {
+            let ways = known.ways.iter().map(|(needs, trial)| TriggerSet {
                 needs: needs.iter().map(|name| (*name).to_owned()).collect(),
                 run_seed: trial.seed.to_string(),
-                scenario: described(hunt.scenario(trial), same, trial.seed, options),
+                scenario: annotate(fuzzer.scenario(trial), same, trial.seed, options),
             });
-            let mut ways: Vec<Way> = ways.collect();
+            let mut ways: Vec<TriggerSet> = ways.collect();
             ways.sort_by_key(|way| way.needs.len());
-            Find {
+            SwarmFinding {
                 same: same.clone(),
                 runs: known.runs,
                 first_seed: known.first_seed.to_string(),
@@ -221,7 +222,7 @@ impl Finds {
 }
 
 /// Adds the search's behaviour, a description and the source to a scenario.
-fn described(mut scenario: Value, same: &Same, seed: u64, options: &SwarmOptions) -> Value {
+fn annotate(mut scenario: Value, same: &Same, seed: u64, options: &SwarmOptions) -> Value {
     let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
     scenario["description"] = json!(format!("With --seed {seed} it shows {same}."));
     scenario["source"] = json!(format!(

@@ -12,6 +12,9 @@ use rebound_sim::valkey::Behaviour;
 use crate::error::Error;
 pub use crate::error::Panic;
 
+#[doc(hidden)]
+pub use crate::compat::panics::*;
+
 thread_local! {
     /// The message and source location of this thread's latest panic.
     static LAST: RefCell<Option<String>> = const { RefCell::new(None) };
@@ -29,7 +32,7 @@ impl Panic {
 
 /// Installs a process-wide panic hook that records each panic's source location. Panics are printed
 /// only if `also_print` is set.
-pub fn note_panics(also_print: bool) {
+pub fn install_hook(also_print: bool) {
     let usual = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         LAST.with_borrow_mut(|last| *last = Some(with_place(panic)));
@@ -57,7 +60,7 @@ fn message(payload: &(dyn Any + Send)) -> &str {
 ///
 /// # Errors
 /// If `work` panics.
-pub fn guard<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
+pub fn catch_panic<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
     // Unwind safety holds because callers drop whatever a panic leaves half-done.
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| Panic::caught(&*payload))
 }
@@ -66,7 +69,7 @@ pub fn guard<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
 ///
 /// # Errors
 /// If the model panics, or a real server cannot continue.
-pub(crate) fn guard_seed<T>(
+pub(crate) fn catch_run_panic<T>(
     plan: &Plan,
     behaviour: &Behaviour,
     seed: u64,
@@ -78,7 +81,7 @@ pub(crate) fn guard_seed<T>(
             plan.path, behaviour.name
         )
     };
-    guard_described(what, run).map_err(|error| {
+    catch_with_context(what, run).map_err(|error| {
         let Error::Input(message) = error else {
             return error;
         };
@@ -90,7 +93,7 @@ pub(crate) fn guard_seed<T>(
 ///
 /// # Errors
 /// [`Error::Input`] if a real server cannot continue, and [`Error::Panicked`] for a panic.
-pub fn guard_described<T>(
+pub fn catch_with_context<T>(
     what: impl FnOnce() -> String,
     work: impl FnOnce() -> T,
 ) -> Result<T, Error> {
@@ -111,12 +114,12 @@ mod tests {
 
     #[test]
     fn a_panic_is_one_message_with_the_seed() {
-        note_panics(false);
+        install_hook(false);
         let text = r#"{"name": "w", "nodes": [{"name": "a"}]}"#;
         let plan = rebound_sim::scenario::parse(text, "w.json").expect("a scenario");
-        let fine = guard_seed(&plan, plan.behaviour, 1, || 5);
+        let fine = catch_run_panic(&plan, plan.behaviour, 1, || 5);
         assert_eq!(fine.expect("no panic"), 5);
-        let failure = guard_seed(&plan, plan.behaviour, 17, || {
+        let failure = catch_run_panic(&plan, plan.behaviour, 17, || {
             assert_eq!(1, 2, "the ledger does not add up");
         })
         .expect_err("a panic");
@@ -125,7 +128,7 @@ mod tests {
         assert!(message.starts_with(start), "{message}");
         for part in [
             "the ledger does not add up",
-            "guard.rs:",
+            "panics.rs:",
             "please report it",
         ] {
             assert!(message.contains(part), "{message}");

@@ -9,7 +9,7 @@ use super::Scene;
 use crate::draw::Draw;
 
 /// The Sentinel events that mark a decision.
-pub const SENTINEL_DECIDES: [Note; 8] = [
+pub const SENTINEL_DECISIONS: [Note; 8] = [
     Note::Down,
     Note::ObjectivelyDown,
     Note::TryFailover,
@@ -22,7 +22,7 @@ pub const SENTINEL_DECIDES: [Note; 8] = [
 
 /// The start of an injection. Times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Moment {
+pub(super) struct InjectionStart {
     /// The time. With a trigger, this is only the expected time.
     pub(super) at: u64,
     /// A timeline item that waits for the trigger, and the delay after it. Unlike a fixed time, it
@@ -30,22 +30,22 @@ pub(super) struct Moment {
     occasion: Option<(Value, u64)>,
 }
 
-impl Moment {
-    pub(super) fn at(at: u64) -> Moment {
-        Moment { at, occasion: None }
+impl InjectionStart {
+    pub(super) fn at(at: u64) -> InjectionStart {
+        InjectionStart { at, occasion: None }
     }
 
-    pub(super) fn after(&self, later: u64) -> Moment {
-        Moment {
+    pub(super) fn after(&self, later: u64) -> InjectionStart {
+        InjectionStart {
             at: self.at + later,
             occasion: (self.occasion.clone()).map(|(item, after)| (item, after + later)),
         }
     }
 
     /// Returns a time shortly before or after `step`.
-    pub(super) fn near(step: u64, draw: &mut Draw) -> Moment {
-        let distance = soon(draw);
-        Moment::at(if draw.once_in(4) {
+    pub(super) fn near(step: u64, draw: &mut Draw) -> InjectionStart {
+        let distance = short_delay(draw);
+        InjectionStart::at(if draw.once_in(4) {
             step.saturating_sub(distance)
         } else {
             step + distance
@@ -54,7 +54,12 @@ impl Moment {
 
     /// Returns a start on or shortly after a random failover trigger of `node`, which is `expected`
     /// at that time.
-    pub(super) fn on_occasion(plan: &Plan, node: NodeId, expected: u64, draw: &mut Draw) -> Moment {
+    pub(super) fn on_trigger(
+        plan: &Plan,
+        node: NodeId,
+        expected: u64,
+        draw: &mut Draw,
+    ) -> InjectionStart {
         let mut triggers = vec![Trigger::Promoted(node), Trigger::Demoted(node)];
         if plan.cluster.is_none() {
             triggers.extend([
@@ -68,11 +73,11 @@ impl Moment {
             ]);
         }
         if plan.sentinel.is_some() {
-            triggers.extend(SENTINEL_DECIDES.map(|what| Trigger::Says(None, what)));
+            triggers.extend(SENTINEL_DECISIONS.map(|what| Trigger::Says(None, what)));
         }
-        let item = json!({"when": when(plan, *draw.entry(&triggers))});
+        let item = json!({"when": format_trigger(plan, *draw.entry(&triggers))});
         let after = at_once_or_soon(draw);
-        Moment {
+        InjectionStart {
             at: expected + after,
             occasion: Some((item, after)),
         }
@@ -80,27 +85,27 @@ impl Moment {
 
     /// Returns a start within `scene`, and before `end` if possible: at its beginning, at a random
     /// time, or shortly before its end. A short scene is always hit at its beginning.
-    pub(super) fn within(plan: &Plan, scene: &Scene, end: u64, draw: &mut Draw) -> Moment {
+    pub(super) fn within(plan: &Plan, scene: &Scene, end: u64, draw: &mut Draw) -> InjectionStart {
         const MILLISECOND: u64 = 1_000_000;
         let from = scene.from.nanos();
         let millis = scene.until.nanos().min(end).saturating_sub(from) / MILLISECOND;
         let has_next = scene.until.nanos() < end;
         let after = match draw.between(0, 2) {
             0 if from > 0 => 0,
-            1 if has_next => millis.saturating_sub(long(draw) / 4 / MILLISECOND),
+            1 if has_next => millis.saturating_sub(long_duration(draw) / 4 / MILLISECOND),
             _ => draw.between(0, millis),
         } * MILLISECOND;
         match scene.occasion {
-            Occasion::At(at) => Moment::at(at.nanos() + after),
+            Occasion::At(at) => InjectionStart::at(at.nanos() + after),
             Occasion::When {
                 trigger,
                 not_before,
             } => {
-                let mut item = json!({"when": when(plan, trigger)});
+                let mut item = json!({"when": format_trigger(plan, trigger)});
                 if not_before.nanos() > 0 {
-                    item["not_before"] = written(not_before.nanos().min(end - 1));
+                    item["not_before"] = format_duration(not_before.nanos().min(end - 1));
                 }
-                Moment {
+                InjectionStart {
                     at: from + after,
                     occasion: Some((item, after)),
                 }
@@ -113,19 +118,19 @@ impl Moment {
     pub(super) fn item(&self, later: u64, end: u64) -> (Value, Option<u64>) {
         let Some((item, after)) = &self.occasion else {
             let at = (self.at + later).min(end - 1);
-            return (json!({"at": written(at)}), Some(at));
+            return (json!({"at": format_duration(at)}), Some(at));
         };
         let mut item = item.clone();
         let after = (after + later).min((end - 1).saturating_sub(self.at - after));
         if after > 0 {
-            item["after"] = written(after);
+            item["after"] = format_duration(after);
         }
         (item, None)
     }
 }
 
 /// Returns a trigger in scenario syntax.
-fn when(plan: &Plan, trigger: Trigger) -> Value {
+fn format_trigger(plan: &Plan, trigger: Trigger) -> Value {
     let name = |message| match message {
         TriggerMessage::HandshakePing => "handshake-ping",
         TriggerMessage::PsyncFailover => "psync-failover",
@@ -148,28 +153,32 @@ fn when(plan: &Plan, trigger: Trigger) -> Value {
 
 /// Returns a delay that is usually zero.
 fn at_once_or_soon(draw: &mut Draw) -> u64 {
-    if draw.once_in(4) { soon(draw) } else { 0 }
+    if draw.once_in(4) {
+        short_delay(draw)
+    } else {
+        0
+    }
 }
 
 /// Returns a delay from 16 µs, which is less than a network latency, to half a second.
-pub(super) fn soon(draw: &mut Draw) -> u64 {
-    doubled(16_000, 14, draw)
+pub(super) fn short_delay(draw: &mut Draw) -> u64 {
+    log_uniform(16_000, 14, draw)
 }
 
 /// Returns a duration from 4 ms, which a client may just notice, to 8 s.
-pub(super) fn long(draw: &mut Draw) -> u64 {
-    doubled(4_000_000, 10, draw)
+pub(super) fn long_duration(draw: &mut Draw) -> u64 {
+    log_uniform(4_000_000, 10, draw)
 }
 
 /// Returns a roughly log-uniform value: `least`, doubled up to `times` times.
-fn doubled(least: u64, times: u64, draw: &mut Draw) -> u64 {
+fn log_uniform(least: u64, times: u64, draw: &mut Draw) -> u64 {
     let least = least << draw.between(0, times);
     // Round values keep the scenario readable.
     least / 4 * draw.between(4, 7)
 }
 
 /// Returns a duration in scenario syntax, in the largest unit that keeps it a whole number.
-pub(super) fn written(nanos: u64) -> Value {
+pub(super) fn format_duration(nanos: u64) -> Value {
     let units = [
         (1_000_000_000, "s"),
         (1_000_000, "ms"),

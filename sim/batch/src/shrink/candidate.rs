@@ -11,7 +11,7 @@ use rebound_sim::world::Runner;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::guard::guard;
+use crate::panics::catch_panic;
 
 /// A run without a seed: a scenario as JSON, and its non-default choices.
 #[derive(Clone, Debug)]
@@ -22,7 +22,7 @@ pub(super) struct Candidate {
 
 /// The result of running a candidate.
 #[derive(Debug)]
-pub(super) struct Trial {
+pub(super) struct TrialResult {
     /// The report, if the candidate reproduces the finding.
     pub shown: Option<Box<RunReport>>,
     /// The cost of the trial, in events.
@@ -31,7 +31,7 @@ pub(super) struct Trial {
 
 /// The condition that a candidate must meet.
 #[derive(Clone, Debug)]
-pub(super) struct Wanted {
+pub(super) struct ShrinkGoal {
     pub same: Same,
     /// Set if the original finding depends on a step or fault. A candidate that also has the
     /// finding without any is then rejected.
@@ -40,13 +40,13 @@ pub(super) struct Wanted {
 
 /// The size limit for a candidate.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Most {
+pub(super) struct SizeLimit {
     pub events: u64,
     pub commands: u64,
 }
 
 /// The cost of building a world, in events of equal duration.
-const WORLD: u64 = 1_000;
+const WORLD_COST: u64 = 1_000;
 
 impl Candidate {
     /// Returns a hash for deduplication, or `None` if hashing would take longer than running.
@@ -94,10 +94,10 @@ impl Candidate {
     }
 
     /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
-    pub fn tried(&self, wanted: &Wanted, most: Most) -> Trial {
-        let mut trial = self.shows(&wanted.same, most);
+    pub fn evaluate(&self, wanted: &ShrinkGoal, most: SizeLimit) -> TrialResult {
+        let mut trial = self.run_once(&wanted.same, most);
         if trial.shown.is_some() && wanted.by_steps {
-            let idle = self.without_steps().shows(&wanted.same, most);
+            let idle = self.without_steps().run_once(&wanted.same, most);
             trial.cost += idle.cost;
             if idle.shown.is_some() {
                 trial.shown = None;
@@ -107,25 +107,26 @@ impl Candidate {
     }
 
     /// Runs the candidate once and looks for the finding.
-    pub fn shows(&self, wanted: &Same, most: Most) -> Trial {
+    pub fn run_once(&self, wanted: &Same, most: SizeLimit) -> TrialResult {
         let Some(mut plan) = self.plan() else {
-            return Trial {
+            return TrialResult {
                 shown: None,
-                cost: WORLD / 10,
+                cost: WORLD_COST / 10,
             };
         };
         plan.limits.max_events = plan.limits.max_events.min(most.events);
         let behaviour = plan.behaviour;
         // Each cluster node has a table of 16,384 slots.
         let slots = plan.cluster.as_ref().map_or(0, |_| plan.nodes.len() as u64);
-        let world = WORLD * (1 + slots);
-        let run =
-            guard(|| Runner::new(Arc::new(plan), behaviour).follow(0, &self.choices, &mut NoTrace));
+        let world = WORLD_COST * (1 + slots);
+        let run = catch_panic(|| {
+            Runner::new(Arc::new(plan), behaviour).follow(0, &self.choices, &mut NoTrace)
+        });
         // A panic is a different defect from the finding that is being preserved.
         let Ok(report) = run else {
-            return Trial {
+            return TrialResult {
                 shown: None,
-                cost: WORLD,
+                cost: WORLD_COST,
             };
         };
         // Copying and looking up a choice costs about four events.
@@ -137,6 +138,6 @@ impl Candidate {
             .contains_key(CheckId::BudgetExceeded.name());
         let same = wanted.find(&report).is_some();
         let shown = (small && whole && same).then(|| Box::new(report));
-        Trial { shown, cost }
+        TrialResult { shown, cost }
     }
 }

@@ -1,17 +1,17 @@
 //! Abstract states: the servers' roles and failover progress, without names, data or clocks.
 
 use rebound_engine::Time;
-use rebound_generate::swarm::{SENTINEL_DECIDES, Scene};
+use rebound_generate::swarm::{SENTINEL_DECISIONS, Scene};
 use rebound_sim::scenario::{Occasion, Plan, Trigger};
 use rebound_sim::sentinel::{Note as SentinelNote, Party, SentinelId};
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Note, Role};
 
-use super::point::{InFlight, Phase};
+use super::point::{FailoverPhase, InFlight};
 
 /// The abstract state of one node.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Part {
+struct NodeSummary {
     is_dead: bool,
     role: Role,
     /// True if the node started in the other role.
@@ -32,23 +32,27 @@ enum Candidacy {
 
 /// The abstract state of all servers. The search treats scenes with equal states as equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Situation {
+pub(crate) struct AbstractState {
     /// Sorted, so that states which differ only by a permutation of nodes are equal.
-    parts: Vec<Part>,
+    parts: Vec<NodeSummary>,
     in_flight: InFlight,
     /// The latest decision of a Sentinel.
     decided: Option<SentinelNote>,
     /// True while a fault affects a server or a link between servers.
-    is_hindered: bool,
-    phase: Phase,
+    has_fault: bool,
+    phase: FailoverPhase,
 }
 
-impl Situation {
+impl AbstractState {
     /// Returns whether a failover or an election is in progress.
-    pub(crate) fn is_delicate(&self) -> bool {
+    pub(crate) fn in_failover(&self) -> bool {
         match self.phase {
-            Phase::WaitingForSync | Phase::InProgress | Phase::Election => true,
-            Phase::Usual | Phase::TooFewPrimaries | Phase::TooManyPrimaries => self
+            FailoverPhase::WaitingForSync | FailoverPhase::InProgress | FailoverPhase::Election => {
+                true
+            }
+            FailoverPhase::Usual
+            | FailoverPhase::TooFewPrimaries
+            | FailoverPhase::TooManyPrimaries => self
                 .parts
                 .iter()
                 .any(|part| part.candidacy == Candidacy::Waits),
@@ -57,47 +61,47 @@ impl Situation {
 }
 
 /// The scenes of a run, in order.
-pub(crate) type Route = Vec<(Situation, Scene)>;
+pub(crate) type SceneSequence = Vec<(AbstractState, Scene)>;
 
 /// A run with more scenes than this is repeating itself.
-const MOST_SCENES: usize = 100;
+const MAX_SCENES: usize = 100;
 
 /// The tracker of a run's abstract state.
-pub(super) struct Servers<'p> {
+pub(super) struct StateTracker<'p> {
     plan: &'p Plan,
-    parts: Vec<Part>,
+    parts: Vec<NodeSummary>,
     /// The template for the next scene.
     scene: Scene,
     /// A bit for each Sentinel that is attempting a failover.
     trying: u64,
     decided: Option<SentinelNote>,
-    hindrances: u32,
+    active_faults: u32,
     /// The latest firing of each trigger.
     fired: Vec<(Trigger, Time)>,
-    pub(super) phase: Phase,
+    pub(super) phase: FailoverPhase,
     pub(super) in_flight: InFlight,
-    pub(super) route: Route,
+    pub(super) route: SceneSequence,
 }
 
-impl<'p> Servers<'p> {
-    pub(super) fn new(plan: &'p Plan) -> Servers<'p> {
+impl<'p> StateTracker<'p> {
+    pub(super) fn new(plan: &'p Plan) -> StateTracker<'p> {
         let parts = plan.nodes.iter().map(|node| match node.replica_of {
-            None => Part::default(),
-            Some(_) => Part {
+            None => NodeSummary::default(),
+            Some(_) => NodeSummary {
                 role: Role::Replica,
                 link: LinkState::Up,
-                ..Part::default()
+                ..NodeSummary::default()
             },
         });
-        let mut servers = Servers {
+        let mut servers = StateTracker {
             plan,
             parts: parts.collect(),
             scene: Scene::opening(plan),
             trying: 0,
             decided: None,
-            hindrances: 0,
+            active_faults: 0,
             fired: Vec::new(),
-            phase: Phase::default(),
+            phase: FailoverPhase::default(),
             in_flight: InFlight::default(),
             route: Vec::new(),
         };
@@ -142,12 +146,12 @@ impl<'p> Servers<'p> {
             }
             Note::Cluster(
                 ClusterEvent::ElectionPlanned { .. } | ClusterEvent::ElectionReset { .. },
-            ) => self.stands(id, Candidacy::Waits),
+            ) => self.set_candidacy(id, Candidacy::Waits),
             Note::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
-                self.stands(replica, Candidacy::Waits);
+                self.set_candidacy(replica, Candidacy::Waits);
             }
             Note::Cluster(ClusterEvent::ElectionStarted { .. }) => {
-                self.stands(id, Candidacy::AsksForVotes);
+                self.set_candidacy(id, Candidacy::AsksForVotes);
             }
             Note::Cluster(
                 ClusterEvent::CannotFailOver { .. } | ClusterEvent::ManualFailoverEnded { .. },
@@ -164,7 +168,7 @@ impl<'p> Servers<'p> {
         self.changed(at, trigger);
     }
 
-    fn stands(&mut self, node: NodeId, candidacy: Candidacy) {
+    fn set_candidacy(&mut self, node: NodeId, candidacy: Candidacy) {
         let place = usize::from(node.0);
         self.parts[place].candidacy = candidacy;
         self.scene.about = [self.scene.primaries[place], Some(node)];
@@ -175,11 +179,11 @@ impl<'p> Servers<'p> {
         match kind {
             FaultKind::Crash | FaultKind::Shutdown | FaultKind::HostDown => {
                 let part = &mut self.parts[usize::from(to.0)];
-                *part = Part {
+                *part = NodeSummary {
                     is_dead: true,
                     role: part.role,
                     has_changed: part.has_changed,
-                    ..Part::default()
+                    ..NodeSummary::default()
                 };
             }
             FaultKind::Cut
@@ -188,11 +192,11 @@ impl<'p> Servers<'p> {
             | FaultKind::Loss
             | FaultKind::Refuse
             | FaultKind::Pause
-            | FaultKind::Slow => self.hindrances += 1,
-            FaultKind::Healed => self.hindrances = self.hindrances.saturating_sub(1),
+            | FaultKind::Slow => self.active_faults += 1,
+            FaultKind::Healed => self.active_faults = self.active_faults.saturating_sub(1),
             FaultKind::Reset | FaultKind::Restart | FaultKind::HostUp => return,
         }
-        if self.phase == Phase::Usual {
+        if self.phase == FailoverPhase::Usual {
             self.scene.about = [Some(to), Some(from)];
         }
         self.changed(at, None);
@@ -213,7 +217,7 @@ impl<'p> Servers<'p> {
         } else if over.contains(&what) {
             self.trying &= !bit;
         }
-        let decides = SENTINEL_DECIDES.contains(&what);
+        let decides = SENTINEL_DECISIONS.contains(&what);
         if let (true, Party::Node(node)) = (decides, about) {
             self.decided = Some(what);
             if !self.scene.about.contains(&Some(node)) {
@@ -227,7 +231,7 @@ impl<'p> Servers<'p> {
     pub(super) fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
         self.phase = self.phase_now();
         let mut occasion = trigger.map(|trigger| self.fires(trigger, at));
-        if at >= self.scene.until || self.route.len() >= MOST_SCENES {
+        if at >= self.scene.until || self.route.len() >= MAX_SCENES {
             return;
         }
         // No injection fits between two changes at the same instant, so they form one scene.
@@ -238,15 +242,15 @@ impl<'p> Servers<'p> {
         }
         let mut parts = self.parts.clone();
         parts.sort_unstable();
-        let situation = Situation {
+        let state = AbstractState {
             parts,
             in_flight: self.in_flight,
             decided: self.decided,
-            is_hindered: self.hindrances > 0,
+            has_fault: self.active_faults > 0,
             phase: self.phase,
         };
         match self.route.last_mut() {
-            Some((same, last)) if *same == situation => {
+            Some((same, last)) if *same == state => {
                 last.until = self.scene.until;
                 return;
             }
@@ -258,7 +262,7 @@ impl<'p> Servers<'p> {
             occasion: occasion.unwrap_or(Occasion::At(just_after(at))),
             ..self.scene.clone()
         };
-        self.route.push((situation, scene));
+        self.route.push((state, scene));
     }
 
     /// Returns the condition that waits for this firing of `trigger` and for no earlier one.
@@ -276,21 +280,21 @@ impl<'p> Servers<'p> {
         }
     }
 
-    fn phase_now(&self) -> Phase {
-        let any = |is: fn(&Part) -> bool| self.parts.iter().any(is);
+    fn phase_now(&self) -> FailoverPhase {
+        let any = |is: fn(&NodeSummary) -> bool| self.parts.iter().any(is);
         if any(|part| part.failover == FailoverState::InProgress) {
-            return Phase::InProgress;
+            return FailoverPhase::InProgress;
         } else if any(|part| part.failover == FailoverState::WaitForSync) {
-            return Phase::WaitingForSync;
+            return FailoverPhase::WaitingForSync;
         } else if self.trying != 0 || any(|part| part.candidacy == Candidacy::AsksForVotes) {
-            return Phase::Election;
+            return FailoverPhase::Election;
         }
         let now = (self.parts.iter()).filter(|part| !part.is_dead && part.role == Role::Primary);
         let at_first = (self.plan.nodes.iter()).filter(|node| node.replica_of.is_none());
         match now.count().cmp(&at_first.count()) {
-            std::cmp::Ordering::Less => Phase::TooFewPrimaries,
-            std::cmp::Ordering::Equal => Phase::Usual,
-            std::cmp::Ordering::Greater => Phase::TooManyPrimaries,
+            std::cmp::Ordering::Less => FailoverPhase::TooFewPrimaries,
+            std::cmp::Ordering::Equal => FailoverPhase::Usual,
+            std::cmp::Ordering::Greater => FailoverPhase::TooManyPrimaries,
         }
     }
 }

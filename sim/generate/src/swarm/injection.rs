@@ -5,55 +5,55 @@ use rebound_sim::valkey::NodeId;
 use serde_json::Value;
 
 use super::Feature;
-use super::moment::{Moment, written};
-use crate::actions::Length;
+use super::start::{InjectionStart, format_duration};
+use crate::actions::DurationField;
 
 /// One addition to a scenario: a fault, some clients, or a sequence of operator commands.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Disturbance {
+pub struct Injection {
     /// The kind of injection.
     pub feature: Feature,
-    pub(super) moment: Moment,
+    pub(super) moment: InjectionStart,
     /// The target node and its counterpart.
     pub(super) nodes: [NodeId; 2],
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<InjectedAction>,
 }
 
 /// One action of an injection. Times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Step {
+pub(super) struct InjectedAction {
     /// The delay after the injection's start.
     pub(super) later: u64,
     /// The action without its duration. For newcomers, their group without name and arrival.
     pub(super) what: Value,
     /// The duration and the field that holds it, unless the action is instantaneous.
-    pub(super) lasts: Option<(Length, u64)>,
+    pub(super) lasts: Option<(DurationField, u64)>,
 }
 
-impl Step {
+impl InjectedAction {
     /// Returns an instantaneous action without delay.
-    pub(super) fn new(what: Value) -> Step {
-        Step {
+    pub(super) fn new(what: Value) -> InjectedAction {
+        InjectedAction {
             later: 0,
             what,
             lasts: None,
         }
     }
 
-    pub(super) fn after(self, later: u64) -> Step {
-        Step { later, ..self }
+    pub(super) fn after(self, later: u64) -> InjectedAction {
+        InjectedAction { later, ..self }
     }
 
-    pub(super) fn lasting(self, length: Length, nanos: u64) -> Step {
+    pub(super) fn lasting(self, length: DurationField, nanos: u64) -> InjectedAction {
         let lasts = Some((length, nanos));
-        Step { lasts, ..self }
+        InjectedAction { lasts, ..self }
     }
 }
 
 /// The approximate time that a client needs to connect and complete its handshake, in nanoseconds.
 const CONNECTING: u64 = 1_000_000;
 
-impl Disturbance {
+impl Injection {
     /// Returns whether the injection is expected to have started by `time`.
     pub fn begins_by(&self, time: Time) -> bool {
         self.moment.at <= time.nanos()
@@ -68,7 +68,7 @@ impl Disturbance {
             if let Some((length, lasts)) = step.lasts {
                 // A timed fault must end before the healing phase.
                 let most = end - at.unwrap_or(0);
-                length.give(&mut item["do"], written(lasts.min(most)));
+                length.set(&mut item["do"], format_duration(lasts.min(most)));
             }
             item
         })
@@ -80,7 +80,7 @@ impl Disturbance {
         self.steps.iter().map(move |step| {
             let at = (self.moment.at + step.later).saturating_sub(CONNECTING);
             let mut group = step.what.clone();
-            group["arrive"] = written(at.min(end - 1));
+            group["arrive"] = format_duration(at.min(end - 1));
             group
         })
     }

@@ -1,9 +1,9 @@
 //! The metrics of a run, and the trace sink that computes them.
 
 use super::hand_over::HandOvers;
-use super::load::Load;
+use super::load::LoadTally;
 use super::postponed::Postponed;
-use super::series::Series;
+use super::series::SeriesTally;
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, Note as NetNote};
 use rebound_sim::check::Freshness;
@@ -84,7 +84,7 @@ pub enum Metric {
 
 /// The unit of a metric.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Unit {
+pub enum MetricUnit {
     /// Zero or one per run, so the mean is a share of runs.
     Runs,
     /// A plain count.
@@ -133,16 +133,16 @@ impl Metric {
     }
 
     /// Returns the metric's unit.
-    pub const fn unit(self) -> Unit {
+    pub const fn unit(self) -> MetricUnit {
         match self {
             Metric::Flagged
             | Metric::LostWriteRuns
             | Metric::TwoPrimariesRuns
-            | Metric::StaleReadRuns => Unit::Runs,
+            | Metric::StaleReadRuns => MetricUnit::Runs,
             Metric::HandOver
             | Metric::ReadOutage
             | Metric::WriteOutage
-            | Metric::LongestPostponement => Unit::Nanos,
+            | Metric::LongestPostponement => MetricUnit::Nanos,
             Metric::FlaggedClients
             | Metric::Hops
             | Metric::Bounces
@@ -158,39 +158,39 @@ impl Metric {
             | Metric::PartialResyncs
             | Metric::Connections
             | Metric::BusiestNode
-            | Metric::Rush => Unit::Count,
+            | Metric::Rush => MetricUnit::Count,
         }
     }
 }
 
 /// A trace sink that computes the metrics of one run.
 #[derive(Debug)]
-pub struct Measures {
+pub struct MetricsSink {
     plan: Arc<Plan>,
     postponed: Postponed,
     hand_overs: HandOvers,
-    series: Series,
-    load: Load,
+    series: SeriesTally,
+    load: LoadTally,
     freshness: Freshness,
     stale_reads: u64,
 }
 
-impl Measures {
+impl MetricsSink {
     /// Creates a sink for a run of `plan`.
-    pub fn new(plan: &Arc<Plan>) -> Measures {
-        Measures {
+    pub fn new(plan: &Arc<Plan>) -> MetricsSink {
+        MetricsSink {
             plan: Arc::clone(plan),
             postponed: Postponed::default(),
             hand_overs: HandOvers::default(),
-            series: Series::default(),
-            load: Load::default(),
+            series: SeriesTally::default(),
+            load: LoadTally::default(),
             freshness: Freshness::new(plan),
             stale_reads: 0,
         }
     }
 
     /// Returns the metrics. `report` must be that of the latest run of `runner`.
-    pub fn finish(mut self, report: &RunReport, runner: &Runner) -> RunMeasures {
+    pub fn finish(mut self, report: &RunReport, runner: &Runner) -> RunMetrics {
         let end = Time(report.virtual_ns);
         let outages = ServiceKind::ALL.map(|kind| runner.outages(kind).collect::<Vec<u64>>());
         let worst = |kind| outages[kind as usize].iter().copied().max().unwrap_or(0);
@@ -227,7 +227,7 @@ impl Measures {
             Metric::BusiestNode => self.load.busiest(),
             Metric::Rush => self.load.rush(),
         };
-        RunMeasures {
+        RunMetrics {
             values: Metric::ALL.map(value),
             outages,
             groups: runner.groups().to_vec(),
@@ -245,7 +245,7 @@ impl Measures {
     }
 }
 
-impl Sink for Measures {
+impl Sink for MetricsSink {
     fn record(&mut self, record: &Record) {
         let now = record.at;
         match record.event {
@@ -281,7 +281,7 @@ impl Sink for Measures {
             } => {
                 if let Some(node) = self.node(from) {
                     self.postponed.released(node, now, &mut self.series);
-                    self.hand_overs.over(node, now);
+                    self.hand_overs.end_at_node(node, now);
                 }
             }
             Event::Node(node, NodeNote::Failover { state, .. }) => {
@@ -318,14 +318,14 @@ impl Sink for Measures {
 
 /// The metrics of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RunMeasures {
+pub struct RunMetrics {
     values: [u64; Metric::ALL.len()],
     outages: [Vec<u64>; 2],
     groups: Vec<GroupTally>,
-    series: Series,
+    series: SeriesTally,
 }
 
-impl RunMeasures {
+impl RunMetrics {
     /// Returns the value of `metric`.
     pub fn value(&self, metric: Metric) -> u64 {
         self.values[metric as usize]
@@ -337,7 +337,7 @@ impl RunMeasures {
     }
 
     /// Returns the run's time series.
-    pub fn series(&self) -> &Series {
+    pub fn series(&self) -> &SeriesTally {
         &self.series
     }
 

@@ -4,10 +4,10 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{AddressBook, HashSlot, NodeId};
 use serde_json::{Value, json};
 
-use super::disturbance::Step;
-use super::moment::{long, soon, written};
+use super::injection::InjectedAction;
+use super::start::{format_duration, long_duration, short_delay};
 use super::{Feature, Scene};
-use crate::actions::{Length, fault_of};
+use crate::actions::{DurationField, fault_of};
 use crate::draw::Draw;
 
 /// The maximum number of clients in one injection.
@@ -25,7 +25,7 @@ const SETTINGS: [&str; 7] = [
 ];
 
 /// The nodes at which an injection is aimed, with their context.
-pub(super) struct Stage<'a> {
+pub(super) struct InjectionSite<'a> {
     pub(super) plan: &'a Plan,
     pub(super) scene: &'a Scene,
     /// The target node.
@@ -34,9 +34,9 @@ pub(super) struct Stage<'a> {
     pub(super) other: NodeId,
 }
 
-impl Stage<'_> {
+impl InjectionSite<'_> {
     /// Returns the actions of one injection.
-    pub(super) fn steps(&self, feature: Feature, draw: &mut Draw) -> Vec<Step> {
+    pub(super) fn steps(&self, feature: Feature, draw: &mut Draw) -> Vec<InjectedAction> {
         let here = |command: &str| vec![self.run(self.node, command)];
         match feature {
             Feature::Fault(kind) => vec![self.fault(kind, draw)],
@@ -74,7 +74,7 @@ impl Stage<'_> {
                 };
                 let kind = draw.one_of(&["pause", "crash", "host_down"]);
                 let (action, length) = fault_of(kind, &who, Default::default(), draw);
-                vec![Step::new(action).lasting(length, self.length(draw))]
+                vec![InjectedAction::new(action).lasting(length, self.length(draw))]
             }
             Feature::SentinelFailover => {
                 let sentinels = self.plan.sentinel.as_ref();
@@ -84,7 +84,7 @@ impl Stage<'_> {
                 } else {
                     "classic"
                 };
-                vec![Step::new(json!({"sentinel": {"failover": how}}))]
+                vec![InjectedAction::new(json!({"sentinel": {"failover": how}}))]
             }
             Feature::SentinelReset => vec![commands(&self.sentinel(draw), &["SENTINEL RESET *"])],
         }
@@ -105,17 +105,17 @@ impl Stage<'_> {
         format!("sentinel/{}", draw.between(0, count - 1))
     }
 
-    fn run(&self, node: NodeId, command: &str) -> Step {
+    fn run(&self, node: NodeId, command: &str) -> InjectedAction {
         commands(self.name(node), &[command])
     }
 
-    fn run_at(&self, nodes: impl Iterator<Item = NodeId>, command: &str) -> Vec<Step> {
+    fn run_at(&self, nodes: impl Iterator<Item = NodeId>, command: &str) -> Vec<InjectedAction> {
         nodes.map(|node| self.run(node, command)).collect()
     }
 
     /// Returns a primary and a replica that can take over from it.
     fn shard(&self, draw: &mut Draw) -> (NodeId, NodeId) {
-        if self.scene.above(self.other) == Some(self.node) {
+        if self.scene.root_primary(self.other) == Some(self.node) {
             return (self.node, self.other);
         }
         let shard = self.scene.shard(self.node, draw);
@@ -129,14 +129,14 @@ impl Stage<'_> {
         if tenths > 1 && draw.once_in(2) {
             draw.between(1, tenths * 2 / 3) * 100_000_000
         } else {
-            long(draw)
+            long_duration(draw)
         }
     }
 
     /// Returns a fault of the node or of network paths, usually those to its counterpart.
-    fn fault(&self, kind: &str, draw: &mut Draw) -> Step {
+    fn fault(&self, kind: &str, draw: &mut Draw) -> InjectedAction {
         let (node, other) = (self.name(self.node), self.name(self.other));
-        let is_replicated = self.scene.above(self.other) == Some(self.node);
+        let is_replicated = self.scene.root_primary(self.other) == Some(self.node);
         let (from, to) = match draw.between(0, 7) {
             0 if !self.plan.groups.is_empty() => ("clients", node),
             _ if node == other => ("all", node),
@@ -153,23 +153,24 @@ impl Stage<'_> {
             fields["both_ways"] = json!(true);
         }
         if kind == "crash" && draw.once_in(3) {
-            Step::new(action)
+            InjectedAction::new(action)
         } else {
-            Step::new(action).lasting(length, self.length(draw))
+            InjectedAction::new(action).lasting(length, self.length(draw))
         }
     }
 
-    fn partition(&self, draw: &mut Draw) -> Step {
+    fn partition(&self, draw: &mut Draw) -> InjectedAction {
         let others = self.scene.nodes().filter(|node| *node != self.node);
         let mut others: Vec<&str> = others.map(|node| self.name(node)).collect();
         others.extend(self.plan.sentinel.as_ref().map(|_| "sentinel"));
         let cut = json!({"from": others, "to": self.name(self.node), "both_ways": true});
-        Step::new(json!({"cut": cut})).lasting(Length::Field("lasts"), self.length(draw))
+        InjectedAction::new(json!({"cut": cut}))
+            .lasting(DurationField::Field("lasts"), self.length(draw))
     }
 
     /// Returns copies of the scenario's clients that issue a few commands, starting at the node or
     /// at their group's address.
-    fn newcomers(&self, draw: &mut Draw) -> Vec<Step> {
+    fn newcomers(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let groups = &self.plan.groups;
         let first = draw.between(0, groups.len() as u64 - 1) as usize;
         let places = (0..groups.len()).cycle().skip(first).take(NEWCOMERS);
@@ -186,15 +187,16 @@ impl Stage<'_> {
             let think = if draw.once_in(2) {
                 100_000
             } else {
-                4 * soon(draw)
+                4 * short_delay(draw)
             };
-            group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": written(think)}});
-            Step::new(group).after(draw.between(0, 2) * think)
+            group["workload"]["pace"] =
+                json!({"closed": {"workers": 1, "think": format_duration(think)}});
+            InjectedAction::new(group).after(draw.between(0, 2) * think)
         };
         places.map(newcomer).collect()
     }
 
-    fn failover(&self, force: bool, draw: &mut Draw) -> Step {
+    fn failover(&self, force: bool, draw: &mut Draw) -> InjectedAction {
         let (old, new) = self.shard(draw);
         if self.plan.cluster.is_some() {
             let how = if force { " FORCE" } else { "" };
@@ -208,13 +210,13 @@ impl Stage<'_> {
             command += " FORCE";
         }
         if force || draw.once_in(2) {
-            command += &format!(" TIMEOUT {}", long(draw) / 4_000_000);
+            command += &format!(" TIMEOUT {}", long_duration(draw) / 4_000_000);
         }
         self.run(old, &command)
     }
 
     /// Promotes the replica and demotes the primary, in either order.
-    fn switch_over(&self, draw: &mut Draw) -> Vec<Step> {
+    fn switch_over(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let (old, new) = self.shard(draw);
         let follows = format!("REPLICAOF {}", self.address(new));
         let demotes = if draw.once_in(3) {
@@ -231,10 +233,10 @@ impl Stage<'_> {
         }
         let others = self.scene.nodes().filter(|node| ![old, new].contains(node));
         steps.extend(self.run_at(others, &follows));
-        in_turn(steps, draw)
+        space_out(steps, draw)
     }
 
-    fn takeover(&self, draw: &mut Draw) -> Vec<Step> {
+    fn takeover(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let (_, new) = self.shard(draw);
         let everywhere = draw.once_in(3);
         let takes = |node: &NodeId| *node == new || everywhere && self.is_first_replica(*node);
@@ -251,7 +253,7 @@ impl Stage<'_> {
     }
 
     /// Moves a slot by `MIGRATESLOTS`, or by `SETSLOT` with its last two steps in either order.
-    fn resharding(&self, draw: &mut Draw) -> Vec<Step> {
+    fn resharding(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();
         };
@@ -281,10 +283,10 @@ impl Stage<'_> {
         if draw.once_in(2) {
             steps.swap(2, 3);
         }
-        in_turn(steps, draw)
+        space_out(steps, draw)
     }
 
-    fn membership(&self, draw: &mut Draw) -> Vec<Step> {
+    fn membership(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let is_primary = |node| node != self.node && self.scene.primary_of(node).is_none();
         let command = match draw.between(0, 4) {
             0 => format!("CLUSTER MEET {}", self.address(self.other)),
@@ -301,7 +303,7 @@ impl Stage<'_> {
     }
 
     /// Changes one or two settings, usually on all nodes.
-    fn config_set(&self, draw: &mut Draw) -> Vec<Step> {
+    fn config_set(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let settings = [(); 2].map(|()| format!("CONFIG SET {}", draw.one_of(&SETTINGS)));
         let mut run: Vec<&str> = settings.iter().map(String::as_str).collect();
         run.dedup();
@@ -311,7 +313,7 @@ impl Stage<'_> {
         nodes.map(|node| commands(self.name(node), &run)).collect()
     }
 
-    fn shutdown(&self, draw: &mut Draw) -> Vec<Step> {
+    fn shutdown(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let node = self.name(self.node);
         let how = draw.one_of(&["SHUTDOWN", "SHUTDOWN NOSAVE", "SHUTDOWN NOW"]);
         let mut steps = if draw.once_in(2) {
@@ -320,22 +322,24 @@ impl Stage<'_> {
             vec![commands(node, &[how])]
         };
         if !draw.once_in(4) {
-            steps.push(Step::new(json!({"restart": {"node": node}})).after(long(draw)));
+            steps.push(
+                InjectedAction::new(json!({"restart": {"node": node}})).after(long_duration(draw)),
+            );
         }
         steps
     }
 }
 
-fn commands(node: &str, run: &[&str]) -> Step {
-    Step::new(json!({"command": {"node": node, "run": run}}))
+fn commands(node: &str, run: &[&str]) -> InjectedAction {
+    InjectedAction::new(json!({"command": {"node": node, "run": run}}))
 }
 
 /// Spaces the actions out, as fast as a script or as slowly as a person.
-fn in_turn(mut steps: Vec<Step>, draw: &mut Draw) -> Vec<Step> {
+fn space_out(mut steps: Vec<InjectedAction>, draw: &mut Draw) -> Vec<InjectedAction> {
     let mut later = 0;
     for step in &mut steps {
         step.later = later;
-        later += long(draw) / 4;
+        later += long_duration(draw) / 4;
     }
     steps
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_generate::Draw;
-use rebound_generate::swarm::{Aim, Swarm};
+use rebound_generate::swarm::{Injector, Placement};
 use rebound_sim::results::{CheckId, RunReport, Same, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
@@ -13,11 +13,11 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 use serde_json::Value;
 
-use super::coverage::{Coverage, Visited, Watch};
-use super::leads::Leads;
+use super::corpus::Corpus;
+use super::coverage::{Coverage, CoverageSink, RunCoverage};
 use super::trial::Trial;
 use crate::error::Error;
-use crate::guard::guard_seed;
+use crate::panics::catch_run_panic;
 
 /// The strategy by which a search times and places its injections.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -31,54 +31,54 @@ pub enum Guide {
 }
 
 /// An executed trial.
-pub(crate) struct Tried {
+pub(crate) struct ExecutedTrial {
     pub trial: Trial,
     /// The scenario with the injections.
     pub plan: Arc<Plan>,
     pub report: RunReport,
     /// The run's client groups, tallied as in a sweep.
     pub tally: SweepTally,
-    pub visited: Visited,
+    pub visited: RunCoverage,
 }
 
 /// Returns the signatures of a run's findings, except exceeded budgets.
-pub(super) fn kinds(report: &RunReport) -> BTreeSet<Same> {
+pub(super) fn signatures(report: &RunReport) -> BTreeSet<Same> {
     let findings = report.findings.iter();
     let findings = findings.filter(|finding| finding.check != CheckId::BudgetExceeded);
     findings.map(Same::of).collect()
 }
 
 /// The state of a fault search.
-pub(crate) struct Hunt {
+pub(crate) struct Fuzzer {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     guide: Guide,
-    swarm: Swarm,
+    swarm: Injector,
     /// The remaining seeds.
     seeds: Range<u64>,
     done: usize,
     coverage: Coverage,
-    leads: Leads,
+    corpus: Corpus,
     found: BTreeSet<Same>,
 }
 
-impl Hunt {
+impl Fuzzer {
     pub(crate) fn new(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         guide: Guide,
         budget: u32,
         seeds: Range<u64>,
-    ) -> Hunt {
-        Hunt {
+    ) -> Fuzzer {
+        Fuzzer {
             plan: Arc::clone(plan),
             behaviour,
             guide,
-            swarm: Swarm::new(plan, budget),
+            swarm: Injector::new(plan, budget),
             seeds,
             done: 0,
             coverage: Coverage::default(),
-            leads: Leads::default(),
+            corpus: Corpus::default(),
             found: BTreeSet::new(),
         }
     }
@@ -96,21 +96,21 @@ impl Hunt {
     fn trial(&mut self, seed: u64) -> Trial {
         let draw = &mut Draw::of(seed, "swarm");
         let added = match self.guide {
-            Guide::Nothing => self.swarm.blind(Aim::Anywhere, draw),
-            Guide::Moments => self.swarm.blind(Aim::Moments, draw),
+            Guide::Nothing => self.swarm.blind(Placement::Anywhere, draw),
+            Guide::Moments => self.swarm.blind(Placement::Moments, draw),
             // Without fresh plain runs, every trial would start like the first seed.
-            Guide::Coverage if self.leads.is_empty() || draw.once_in(16) => Vec::new(),
+            Guide::Coverage if self.corpus.is_empty() || draw.once_in(16) => Vec::new(),
             // Unguided runs cover the differences that abstract states ignore.
-            Guide::Coverage if draw.once_in(8) => self.swarm.blind(Aim::Anywhere, draw),
-            Guide::Coverage => match self.leads.follow(&self.swarm, draw) {
+            Guide::Coverage if draw.once_in(8) => self.swarm.blind(Placement::Anywhere, draw),
+            Guide::Coverage => match self.corpus.follow(&self.swarm, draw) {
                 // An injection that waits for a trigger also hits under another seed.
                 Some(trial) if draw.once_in(5) => return Trial { seed, ..trial },
                 Some(trial) => return trial,
                 None => Vec::new(),
             },
         };
-        let lead = None;
-        Trial { added, seed, lead }
+        let entry = None;
+        Trial { added, seed, entry }
     }
 
     pub(super) fn scenario(&self, trial: &Trial) -> Value {
@@ -127,23 +127,23 @@ impl Hunt {
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn run(&self, trial: &Trial) -> Result<Tried, Error> {
+    pub(crate) fn run(&self, trial: &Trial) -> Result<ExecutedTrial, Error> {
         let plan = self.plan(trial)?;
-        let tried = guard_seed(&plan, self.behaviour, trial.seed, || {
+        let tried = catch_run_panic(&plan, self.behaviour, trial.seed, || {
             let mut runner = Runner::new(Arc::clone(&plan), self.behaviour);
-            let mut watch = Watch::new(&plan);
-            let report = runner.run(trial.seed, &mut watch);
+            let mut sink = CoverageSink::new(&plan);
+            let report = runner.run(trial.seed, &mut sink);
             let mut tally = SweepTally::default();
             tally.add_groups(runner.groups());
-            Tried {
+            ExecutedTrial {
                 trial: trial.clone(),
                 plan: Arc::clone(&plan),
                 report,
                 tally,
-                visited: watch.visited(),
+                visited: sink.visited(),
             }
         });
-        tried.map_err(|error| self.with_added(error, trial))
+        tried.map_err(|error| self.add_scenario_to_panic(error, trial))
     }
 
     /// Executes a trial without recording coverage.
@@ -152,18 +152,18 @@ impl Hunt {
     /// If the model panics.
     pub(super) fn report(&self, trial: &Trial) -> Result<RunReport, Error> {
         let plan = self.plan(trial)?;
-        guard_seed(&plan, self.behaviour, trial.seed, || {
+        catch_run_panic(&plan, self.behaviour, trial.seed, || {
             Runner::new(Arc::clone(&plan), self.behaviour).run(trial.seed, &mut NoTrace)
         })
     }
 
     /// Adds the minimised scenario to a panic's message, because the seed alone cannot reproduce
     /// it.
-    fn with_added(&self, error: Error, trial: &Trial) -> Error {
+    fn add_scenario_to_panic(&self, error: Error, trial: &Trial) -> Error {
         let Error::Panicked { what, mut panic } = error else {
             return error;
         };
-        let trial = trial.clone().least(|fewer| {
+        let trial = trial.clone().minimise(|fewer| {
             let Err(Error::Panicked { panic: again, .. }) = self.report(fewer) else {
                 return false;
             };
@@ -176,11 +176,11 @@ impl Hunt {
 
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point or a new kind
     /// of finding.
-    pub(crate) fn learn(&mut self, tried: &Tried) -> bool {
+    pub(crate) fn learn(&mut self, tried: &ExecutedTrial) -> bool {
         let known = self.found.len();
-        self.found.extend(kinds(&tried.report));
+        self.found.extend(signatures(&tried.report));
         let is_new = self.coverage.add(&tried.visited.points) || self.found.len() > known;
-        self.leads.add(&tried.trial, &tried.visited.route, is_new);
+        self.corpus.add(&tried.trial, &tried.visited.route, is_new);
         is_new
     }
 

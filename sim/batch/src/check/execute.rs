@@ -11,14 +11,14 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::world::Runner;
 
 use super::file::RegressionEntry;
-use super::items::Item;
+use super::tasks::CheckTask;
 use crate::error::Error;
-use crate::guard::guard_seed;
+use crate::panics::catch_run_panic;
 use crate::verify::mismatch;
 
 /// The result of a check task.
 #[derive(Clone, Debug)]
-pub struct Judged {
+pub struct TaskResult {
     /// The entry for the report.
     pub item: CheckItem,
     /// The seed to replay if the result is not as expected.
@@ -27,13 +27,13 @@ pub struct Judged {
     pub run: Option<RunReport>,
 }
 
-impl Item {
+impl CheckTask {
     fn runner(&self) -> Runner {
         Runner::new(Arc::clone(&self.plan), self.behaviour)
     }
 
     fn run(&self, runner: &mut Runner, seed: u64) -> Result<RunReport, Error> {
-        guard_seed(&self.plan, self.behaviour, seed, || {
+        catch_run_panic(&self.plan, self.behaviour, seed, || {
             runner.run(seed, &mut NoTrace)
         })
     }
@@ -41,7 +41,7 @@ impl Item {
     /// Runs `seed`, or `schedule` in its place, in two fresh worlds and compares the reports.
     fn run_twice(&self, seed: u64, schedule: Option<&Schedule>) -> Result<RunReport, Error> {
         let run = || {
-            guard_seed(&self.plan, self.behaviour, seed, || match schedule {
+            catch_run_panic(&self.plan, self.behaviour, seed, || match schedule {
                 Some(schedule) => self.runner().follow(seed, schedule, &mut NoTrace),
                 None => self.runner().run(seed, &mut NoTrace),
             })
@@ -64,7 +64,7 @@ impl Item {
         seed: u64,
         entry: &RegressionEntry,
         file: &Path,
-    ) -> Result<Judged, Error> {
+    ) -> Result<TaskResult, Error> {
         let regression = entry.regression();
         let fails = |run: &RunReport| regression.judge(run) == CheckOutcome::Failed;
         let mut run = self.run_twice(seed, None)?;
@@ -100,7 +100,7 @@ impl Item {
             note: Some(regression.note.clone()).filter(|note| !note.is_empty()),
             replay,
         };
-        Ok(Judged {
+        Ok(TaskResult {
             item,
             // The seed without the schedule would replay a different run.
             seed: (!by_schedule).then_some(seed),
@@ -116,7 +116,7 @@ impl Item {
         &self,
         expectation: &Expectation,
         seeds: u64,
-    ) -> Result<Judged, Error> {
+    ) -> Result<TaskResult, Error> {
         let mut tally = ExpectationTally::new(expectation);
         let mut runner = self.runner();
         for seed in 0..seeds {
@@ -135,7 +135,7 @@ impl Item {
             note: None,
             replay: self.replay(outcome, culprit.or(Some(0))),
         };
-        Ok(Judged {
+        Ok(TaskResult {
             item,
             seed: culprit,
             run: None,

@@ -13,22 +13,25 @@ use rebound_sim::scenario::quoted;
 
 use crate::error::Error;
 
+#[doc(hidden)]
+pub use crate::compat::baseline::*;
+
 /// The placeholder cause for reports that record none.
 const UNRECORDED: &str = "an unrecorded cause";
 
 /// The findings of one report, with the frequency of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sightings {
+pub struct ReportFindings {
     scenario: String,
     runs: u64,
-    found: BTreeMap<Same, Sighting>,
+    found: BTreeMap<Same, FindingFrequency>,
     /// Findings whose cause cannot be compared with a current one.
     unclassified: BTreeSet<Same>,
 }
 
 /// The frequency of a finding in one report.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sighting {
+pub struct FindingFrequency {
     /// The number of runs that have the finding.
     pub runs: u64,
     /// The total number of runs.
@@ -37,8 +40,13 @@ pub struct Sighting {
     pub seed: String,
 }
 
-impl Sightings {
-    fn new(scenario: &str, model: &str, runs: u64, found: BTreeMap<Same, Sighting>) -> Sightings {
+impl ReportFindings {
+    fn new(
+        scenario: &str,
+        model: &str,
+        runs: u64,
+        found: BTreeMap<Same, FindingFrequency>,
+    ) -> ReportFindings {
         let is_current = |same: &Same| {
             // The cause of a surfaced error is its code, which no model version renames.
             model == MODEL
@@ -49,7 +57,7 @@ impl Sightings {
         let unclassified = found.keys();
         let unclassified =
             unclassified.filter(|same| same.cause == UNRECORDED || !is_current(same));
-        Sightings {
+        ReportFindings {
             scenario: scenario.to_owned(),
             runs,
             unclassified: unclassified.cloned().collect(),
@@ -58,7 +66,7 @@ impl Sightings {
     }
 
     /// Returns whether this report has the finding `same` of the report `source`.
-    fn has(&self, same: &Same, source: &Sightings) -> bool {
+    fn has(&self, same: &Same, source: &ReportFindings) -> bool {
         let is_of_check = |other: &Same| other.check == same.check;
         self.found.contains_key(same)
             || self.unclassified.iter().any(is_of_check)
@@ -71,9 +79,9 @@ impl Sightings {
     }
 }
 
-impl From<&RunReport> for Sightings {
-    fn from(report: &RunReport) -> Sightings {
-        let sighting = || Sighting {
+impl From<&RunReport> for ReportFindings {
+    fn from(report: &RunReport) -> ReportFindings {
+        let frequency = || FindingFrequency {
             runs: 1,
             of: 1,
             seed: report.seed.clone(),
@@ -84,14 +92,14 @@ impl From<&RunReport> for Sightings {
             } else {
                 Same::of(finding)
             };
-            (same, sighting())
+            (same, frequency())
         });
-        Sightings::new(&report.scenario, &report.model, 1, found.collect())
+        ReportFindings::new(&report.scenario, &report.model, 1, found.collect())
     }
 }
 
-impl From<&SweepReport> for Sightings {
-    fn from(report: &SweepReport) -> Sightings {
+impl From<&SweepReport> for ReportFindings {
+    fn from(report: &SweepReport) -> ReportFindings {
         let of = report.seeds.done;
         let mut found = BTreeMap::new();
         for (name, causes) in &report.causes {
@@ -99,10 +107,13 @@ impl From<&SweepReport> for Sightings {
                 continue;
             };
             for (cause, swept) in causes {
-                for (hops, runs, seed) in ways(swept) {
+                for (hops, runs, seed) in hop_patterns(swept) {
                     let cause = cause.clone();
                     let seed = seed.clone();
-                    found.insert(Same { check, cause, hops }, Sighting { runs, of, seed });
+                    found.insert(
+                        Same { check, cause, hops },
+                        FindingFrequency { runs, of, seed },
+                    );
                 }
             }
         }
@@ -111,10 +122,10 @@ impl From<&SweepReport> for Sightings {
                 && !report.causes.contains_key(name)
             {
                 let seed = report.finding_first.get(name).cloned().unwrap_or_default();
-                found.insert(unrecorded(check), Sighting { runs, of, seed });
+                found.insert(unrecorded(check), FindingFrequency { runs, of, seed });
             }
         }
-        Sightings::new(&report.scenario, &report.model, of, found)
+        ReportFindings::new(&report.scenario, &report.model, of, found)
     }
 }
 
@@ -128,18 +139,19 @@ fn unrecorded(check: CheckId) -> Same {
 
 /// Returns the redirect patterns of one cause, each with its number of runs and its lowest seed. A
 /// cause without redirects has one entry, with no pattern.
-fn ways(swept: &SweptCause) -> Vec<(Option<String>, u64, &String)> {
+fn hop_patterns(swept: &SweptCause) -> Vec<(Option<String>, u64, &String)> {
     if swept.hops.is_empty() {
         return vec![(None, swept.runs, &swept.first_seed)];
     }
-    let ways = swept.hops.iter();
-    ways.map(|(hops, way)| (Some(hops.clone()), way.runs, &way.first_seed))
+    let patterns = swept.hops.iter();
+    patterns
+        .map(|(hops, pattern)| (Some(hops.clone()), pattern.runs, &pattern.first_seed))
         .collect()
 }
 
 /// The status of a finding relative to earlier reports.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Course {
+pub enum FindingStatus {
     /// No earlier report has it.
     New,
     /// The previous report lacks it, but an older one has it.
@@ -150,38 +162,38 @@ pub enum Course {
     Resolved,
 }
 
-impl Course {
+impl FindingStatus {
     /// Returns the name that reports use.
     pub const fn name(self) -> &'static str {
         match self {
-            Course::New => "new",
-            Course::Regressed => "regressed",
-            Course::Ongoing => "ongoing",
-            Course::Resolved => "resolved",
+            FindingStatus::New => "new",
+            FindingStatus::Regressed => "regressed",
+            FindingStatus::Ongoing => "ongoing",
+            FindingStatus::Resolved => "resolved",
         }
     }
 }
 
 /// A finding with its status.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Followed {
+pub struct TrackedFinding {
     /// The status relative to earlier reports.
-    pub course: Course,
+    pub course: FindingStatus,
     /// The finding's signature.
     pub same: Same,
     /// The frequency in the current report, or in the previous one if the finding is resolved.
-    pub seen: Sighting,
+    pub seen: FindingFrequency,
     /// The number of runs in the current report.
     pub runs_now: u64,
 }
 
-impl Followed {
+impl TrackedFinding {
     /// Returns the probability, in percent, that the current runs missed a resolved finding
     /// although its rate is unchanged. Returns `None` for any other status.
     pub fn missed_by_chance(&self) -> Option<f64> {
         let share = self.seen.runs as f64 / self.seen.of.max(1) as f64;
         let missed = (1.0 - share).powf(self.runs_now as f64);
-        (self.course == Course::Resolved).then_some(100.0 * missed)
+        (self.course == FindingStatus::Resolved).then_some(100.0 * missed)
     }
 }
 
@@ -189,8 +201,8 @@ impl Followed {
 ///
 /// # Errors
 /// If one belongs to another scenario.
-pub fn are_of(reports: &[Sightings], scenario: &str) -> Result<(), Error> {
-    let is_other = |one: &&Sightings| one.scenario != scenario;
+pub fn check_scenario(reports: &[ReportFindings], scenario: &str) -> Result<(), Error> {
+    let is_other = |one: &&ReportFindings| one.scenario != scenario;
     match reports.iter().find(is_other) {
         None => Ok(()),
         Some(other) => Err(Error::Input(format!(
@@ -202,30 +214,30 @@ pub fn are_of(reports: &[Sightings], scenario: &str) -> Result<(), Error> {
 }
 
 /// Classifies the findings of `now` against the `earlier` reports, which are ordered oldest first.
-pub fn follow(earlier: &[Sightings], now: &Sightings) -> Vec<Followed> {
+pub fn follow(earlier: &[ReportFindings], now: &ReportFindings) -> Vec<TrackedFinding> {
     let last = earlier.last();
     let was_last = |same: &Same| last.is_some_and(|last| last.has(same, now));
     let was_ever = |same: &Same| earlier.iter().any(|one| one.has(same, now));
-    let followed = |course, (same, seen): (&Same, &Sighting)| Followed {
+    let tracked = |course, (same, seen): (&Same, &FindingFrequency)| TrackedFinding {
         course,
         same: same.clone(),
         seen: seen.clone(),
         runs_now: now.runs,
     };
-    let there = now.found.iter().map(|found| {
+    let present = now.found.iter().map(|found| {
         let course = match (was_last(found.0), was_ever(found.0)) {
-            (true, _) => Course::Ongoing,
-            (false, true) => Course::Regressed,
-            (false, false) => Course::New,
+            (true, _) => FindingStatus::Ongoing,
+            (false, true) => FindingStatus::Regressed,
+            (false, false) => FindingStatus::New,
         };
-        followed(course, found)
+        tracked(course, found)
     });
-    let gone = last.into_iter().flat_map(|last| {
+    let resolved = last.into_iter().flat_map(|last| {
         let found = last.found.iter();
         found.filter(move |(same, _)| !now.has(same, last))
     });
-    let gone = gone.map(|found| followed(Course::Resolved, found));
-    let mut all: Vec<Followed> = there.chain(gone).collect();
+    let resolved = resolved.map(|found| tracked(FindingStatus::Resolved, found));
+    let mut all: Vec<TrackedFinding> = present.chain(resolved).collect();
     all.sort_by(|one, other| (one.course, &one.same).cmp(&(other.course, &other.same)));
     all
 }
@@ -234,38 +246,41 @@ pub fn follow(earlier: &[Sightings], now: &Sightings) -> Vec<Followed> {
 mod tests {
     use super::*;
 
-    fn report(causes: &[&str]) -> Sightings {
+    fn report(causes: &[&str]) -> ReportFindings {
         report_of_model(MODEL, causes)
     }
 
-    fn report_of_model(model: &str, causes: &[&str]) -> Sightings {
+    fn report_of_model(model: &str, causes: &[&str]) -> ReportFindings {
         let same = |cause: &&str| Same {
             check: CheckId::Bounce,
             cause: (*cause).to_owned(),
             hops: None,
         };
-        let seen = Sighting {
+        let seen = FindingFrequency {
             runs: 1,
             of: 100,
             seed: "7".to_owned(),
         };
         let found = causes.iter().map(|c| (same(c), seen.clone()));
-        Sightings::new("s", model, 100, found.collect())
+        ReportFindings::new("s", model, 100, found.collect())
     }
 
     #[test]
     fn findings_without_a_current_cause_are_compared_by_check() {
         let mut causes = Cause::all().filter(|cause| cause.check() == CheckId::Bounce);
         let [one, other] = [(); 2].map(|()| causes.next().expect("two causes").name());
-        let courses = |earlier: &str, now: &[&str]| -> Vec<Course> {
-            let followed = follow(&[report_of_model("1", &[earlier])], &report(now));
-            followed.iter().map(|one| one.course).collect()
+        let courses = |earlier: &str, now: &[&str]| -> Vec<FindingStatus> {
+            let tracked = follow(&[report_of_model("1", &[earlier])], &report(now));
+            tracked.iter().map(|one| one.course).collect()
         };
         for earlier in [UNRECORDED, "since-renamed"] {
-            assert_eq!(courses(earlier, &[one]), [Course::Ongoing]);
-            assert_eq!(courses(earlier, &[]), [Course::Resolved]);
+            assert_eq!(courses(earlier, &[one]), [FindingStatus::Ongoing]);
+            assert_eq!(courses(earlier, &[]), [FindingStatus::Resolved]);
         }
-        assert_eq!(courses(other, &[one]), [Course::New, Course::Resolved]);
+        assert_eq!(
+            courses(other, &[one]),
+            [FindingStatus::New, FindingStatus::Resolved]
+        );
     }
 
     #[test]
@@ -275,22 +290,22 @@ mod tests {
                 cause: code.to_owned(),
                 ..unrecorded(CheckId::ErrorSurfaced)
             };
-            let seen = Sighting {
+            let seen = FindingFrequency {
                 runs: 1,
                 of: 1,
                 seed: "7".to_owned(),
             };
-            Sightings::new("s", model, 1, BTreeMap::from([(same, seen)]))
+            ReportFindings::new("s", model, 1, BTreeMap::from([(same, seen)]))
         };
-        let followed = follow(&[errors("1", "READONLY")], &errors(MODEL, "LOADING"));
-        assert_eq!(followed[0].course, Course::New);
+        let tracked = follow(&[errors("1", "READONLY")], &errors(MODEL, "LOADING"));
+        assert_eq!(tracked[0].course, FindingStatus::New);
     }
 
     #[test]
     fn findings_come_go_and_come_back() {
         let earlier = [report(&["a", "b"]), report(&["b", "c"])];
-        let followed = follow(&earlier, &report(&["a", "b", "d"]));
-        let courses: Vec<_> = (followed.iter())
+        let tracked = follow(&earlier, &report(&["a", "b", "d"]));
+        let courses: Vec<_> = (tracked.iter())
             .map(|one| (one.course.name(), &*one.same.cause))
             .collect();
         let expected = [
@@ -300,9 +315,9 @@ mod tests {
             ("resolved", "c"),
         ];
         assert_eq!(courses, expected);
-        assert_eq!(followed[0].missed_by_chance(), None);
+        assert_eq!(tracked[0].missed_by_chance(), None);
         // 100 runs miss a finding with a rate of 1% with probability 0.99^100.
-        let missed = followed[3].missed_by_chance().expect("it is resolved");
+        let missed = tracked[3].missed_by_chance().expect("it is resolved");
         assert!((36.0..37.0).contains(&missed), "{missed}");
     }
 }

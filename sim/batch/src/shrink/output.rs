@@ -4,8 +4,8 @@ use rebound_sim::results::Same;
 use rebound_view::choice_in_words;
 use serde_json::{Value, json};
 
-use super::trial::Candidate;
-use crate::verify::Case;
+use super::candidate::Candidate;
+use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
 const ORDER: [&str; 14] = [
@@ -26,7 +26,7 @@ const ORDER: [&str; 14] = [
 ];
 
 /// Returns the scenario for `run`, the minimised form of `case`.
-pub(super) fn scenario(run: &Candidate, same: &Same, case: &Case) -> Value {
+pub(super) fn scenario(run: &Candidate, same: &Same, case: &RunSpec) -> Value {
     let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
     let mut scenario = run.scenario.clone();
     // A name may have 64 characters, and the suffix takes up to 26.
@@ -58,7 +58,7 @@ fn description(run: &Candidate, same: &Same) -> String {
             .into_iter()
             .flatten()
     };
-    let steps = list("timeline").map(step_in_words);
+    let steps = list("timeline").map(describe_step);
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| choice_in_words(name, *answer));
     let sentences: Vec<String> = steps
@@ -80,7 +80,7 @@ fn sentence(clause: &str) -> String {
 }
 
 /// Describes a timeline step as a clause.
-pub(crate) fn step_in_words(item: &Value) -> String {
+pub(crate) fn describe_step(item: &Value) -> String {
     let text = |value: &Value| {
         value
             .as_str()

@@ -3,11 +3,11 @@
 use rebound_sim::scenario::Plan;
 
 /// The memory for all worlds together, in bytes as [`Plan::memory_at_work`] estimates them.
-const ROOM: u64 = 700_000_000;
+const MEMORY_LIMIT: u64 = 700_000_000;
 
 /// Returns the number of worlds of `plan` that fit in memory, but at least one.
-pub(crate) fn worlds(plan: &Plan) -> usize {
-    let worlds = ROOM / plan.memory_at_work().max(1);
+pub(crate) fn max_worlds(plan: &Plan) -> usize {
+    let worlds = MEMORY_LIMIT / plan.memory_at_work().max(1);
     usize::try_from(worlds).unwrap_or(usize::MAX).max(1)
 }
 
@@ -17,18 +17,18 @@ mod tests {
 
     use super::*;
 
-    fn room_for(clients: u32) -> usize {
+    fn worlds_for(clients: u32) -> usize {
         let text = format!(
             r#"{{"name": "many", "nodes": [{{"name": "a"}}],
                 "clients": [{{"name": "app", "count": {clients}}}]}}"#
         );
-        worlds(&parse(&text, "many.json").expect("a scenario"))
+        max_worlds(&parse(&text, "many.json").expect("a scenario"))
     }
 
     #[test]
     fn there_is_room_for_many_small_worlds_and_for_one_large_one() {
-        assert!(room_for(10) > 1_000);
-        assert!((10..100).contains(&room_for(10_000)));
-        assert_eq!(room_for(100_000), 1);
+        assert!(worlds_for(10) > 1_000);
+        assert!((10..100).contains(&worlds_for(10_000)));
+        assert_eq!(worlds_for(100_000), 1);
     }
 }

@@ -8,50 +8,50 @@ use rebound_sim::valkey::{
     BusKind, Command, CommandKind, Flags, GateVerdict, Message, Note, Reply, Request, Role,
 };
 
-use super::point::{Carried, InFlight, Outcome, Purpose, Receiver, Seen};
-use super::situation::Servers;
-use super::{Coverage, Point, Visited};
+use super::abstract_state::StateTracker;
+use super::point::{CommandAccess, EventKind, GateAction, InFlight, MessageClass, ReceiverRole};
+use super::{Coverage, CoveragePoint, RunCoverage};
 
-pub(crate) struct Watch<'p> {
+pub(crate) struct CoverageSink<'p> {
     plan: &'p Plan,
-    servers: Servers<'p>,
-    on_their_way: Vec<(ConnId, InFlight)>,
+    servers: StateTracker<'p>,
+    in_flight: Vec<(ConnId, InFlight)>,
     points: Coverage,
     /// The time of the latest record. A message counts as in flight from the turn that sends it,
     /// although it leaves slightly later.
     now: Time,
 }
 
-impl<'p> Watch<'p> {
-    pub(crate) fn new(plan: &'p Plan) -> Watch<'p> {
-        Watch {
+impl<'p> CoverageSink<'p> {
+    pub(crate) fn new(plan: &'p Plan) -> CoverageSink<'p> {
+        CoverageSink {
             plan,
-            servers: Servers::new(plan),
-            on_their_way: Vec::new(),
+            servers: StateTracker::new(plan),
+            in_flight: Vec::new(),
             points: Coverage::default(),
             now: Time::ZERO,
         }
     }
 
-    pub(crate) fn visited(self) -> Visited {
-        Visited {
+    pub(crate) fn visited(self) -> RunCoverage {
+        RunCoverage {
             points: self.points,
             route: self.servers.route,
         }
     }
 
     #[inline]
-    fn sees(&mut self, seen: Seen) {
-        let point = Point::new(seen, self.servers.phase, self.servers.in_flight);
+    fn visit(&mut self, seen: EventKind) {
+        let point = CoveragePoint::new(seen, self.servers.phase, self.servers.in_flight);
         self.points.insert(point);
     }
 
     /// Updates the abstract state after the set of messages in flight has changed.
     fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
-        let most = self.on_their_way.iter().map(|(_, what)| *what).max();
+        let most = self.in_flight.iter().map(|(_, what)| *what).max();
         self.servers.in_flight = most.unwrap_or_default();
         self.servers.changed(at, trigger);
-        self.sees(Seen::Changed);
+        self.visit(EventKind::Changed);
     }
 
     fn net(&mut self, at: Time, note: &NetNote<Message>) {
@@ -61,25 +61,26 @@ impl<'p> Watch<'p> {
             } => {
                 let receiver = match self.plan.names().role(*to) {
                     HostRole::Node(node) => match self.servers.role(node) {
-                        Role::Primary => Receiver::Primary,
-                        Role::Replica => Receiver::Replica,
+                        Role::Primary => ReceiverRole::Primary,
+                        Role::Replica => ReceiverRole::Replica,
                     },
-                    HostRole::Client(_) | HostRole::Operator => Receiver::Client,
-                    HostRole::Sentinel(_) => Receiver::Sentinel,
+                    HostRole::Client(_) | HostRole::Operator => ReceiverRole::Client,
+                    HostRole::Sentinel(_) => ReceiverRole::Sentinel,
                 };
                 // The message still counts as in flight, because a fault at this instant would hit
                 // it.
-                self.sees(Seen::Arrived(receiver, carried(message)));
-                let mut ways = self.on_their_way.iter();
-                let is_it = |(way, what): &(_, _)| way == conn && Some(*what) == delicate(message);
+                self.visit(EventKind::Arrived(receiver, classify(message)));
+                let mut ways = self.in_flight.iter();
+                let is_it =
+                    |(way, what): &(_, _)| way == conn && Some(*what) == critical_class(message);
                 if let Some(index) = ways.position(is_it) {
-                    self.on_their_way.remove(index);
+                    self.in_flight.remove(index);
                     self.changed(at, None);
                 }
             }
             NetNote::Closed { conn, .. } => {
-                if self.on_their_way.iter().any(|(way, _)| way == conn) {
-                    self.on_their_way.retain(|(way, _)| way != conn);
+                if self.in_flight.iter().any(|(way, _)| way == conn) {
+                    self.in_flight.retain(|(way, _)| way != conn);
                     self.changed(at, None);
                 }
             }
@@ -89,7 +90,7 @@ impl<'p> Watch<'p> {
     }
 }
 
-impl Sink for Watch<'_> {
+impl Sink for CoverageSink<'_> {
     fn wants(&self) -> Wants {
         Wants::Sendings
     }
@@ -111,29 +112,29 @@ impl Sink for Watch<'_> {
             ) => {
                 let end = match verdict {
                     GateVerdict::Passed => None,
-                    GateVerdict::Redirected(gate, _) => Some((*gate, Outcome::Redirects)),
-                    GateVerdict::Postponed(gate) => Some((*gate, Outcome::Postpones)),
-                    GateVerdict::Rejected(gate, _) => Some((*gate, Outcome::Rejects)),
+                    GateVerdict::Redirected(gate, _) => Some((*gate, GateAction::Redirects)),
+                    GateVerdict::Postponed(gate) => Some((*gate, GateAction::Postpones)),
+                    GateVerdict::Rejected(gate, _) => Some((*gate, GateAction::Rejects)),
                 };
-                return self.sees(Seen::Decided(belief.role, end, purpose(*command)));
+                return self.visit(EventKind::Decided(belief.role, end, purpose(*command)));
             }
             Event::Node(node, note) => self.servers.node(at, *node, note),
             Event::Sentinel {
                 by, what, about, ..
             } => self.servers.sentinel(at, *by, *what, *about),
             Event::Fault { kind, from, to, .. } => {
-                self.sees(Seen::Began(*kind));
+                self.visit(EventKind::Began(*kind));
                 if let [Some(from), Some(to)] = [*from, *to].map(|host| self.plan.node_at(host)) {
                     self.servers.fault(at, *kind, [from, to]);
                 }
             }
         }
-        self.sees(Seen::Changed);
+        self.visit(EventKind::Changed);
     }
 
     fn sent(&mut self, sending: &Sending) {
-        if let Some(what) = delicate(&sending.message) {
-            self.on_their_way.push((sending.conn, what));
+        if let Some(what) = critical_class(&sending.message) {
+            self.in_flight.push((sending.conn, what));
             let asks = (self.plan.node_at(sending.from)).filter(|_| what == InFlight::HandOver);
             let trigger = asks.map(|node| Trigger::Sends(node, TriggerMessage::PsyncFailover));
             self.changed(self.now, trigger);
@@ -141,79 +142,79 @@ impl Sink for Watch<'_> {
     }
 }
 
-fn purpose(command: CommandKind) -> Purpose {
+fn purpose(command: CommandKind) -> CommandAccess {
     if command.flags().any(Flags::WRITE) {
-        Purpose::Writes
+        CommandAccess::Writes
     } else if command.flags().any(Flags::READ) {
-        Purpose::Reads
+        CommandAccess::Reads
     } else {
-        Purpose::Otherwise
+        CommandAccess::Otherwise
     }
 }
 
 /// Classifies a message that is critical to a failover while it is in flight.
-fn delicate(message: &Message) -> Option<InFlight> {
-    match carried(message) {
-        Carried::HandOver => Some(InFlight::HandOver),
-        Carried::SyncReply => Some(InFlight::SyncReply),
-        Carried::Vote => Some(InFlight::Vote),
-        Carried::Snapshot => Some(InFlight::Snapshot),
-        Carried::Command
-        | Carried::Request
-        | Carried::ReplConf
-        | Carried::Psync
-        | Carried::Answer
-        | Carried::Redirect
-        | Carried::Error
-        | Carried::Stream
-        | Carried::Gossip
-        | Carried::Failed
-        | Carried::Update => None,
+fn critical_class(message: &Message) -> Option<InFlight> {
+    match classify(message) {
+        MessageClass::HandOver => Some(InFlight::HandOver),
+        MessageClass::SyncReply => Some(InFlight::SyncReply),
+        MessageClass::Vote => Some(InFlight::Vote),
+        MessageClass::Snapshot => Some(InFlight::Snapshot),
+        MessageClass::Command
+        | MessageClass::Request
+        | MessageClass::ReplConf
+        | MessageClass::Psync
+        | MessageClass::Answer
+        | MessageClass::Redirect
+        | MessageClass::Error
+        | MessageClass::Stream
+        | MessageClass::Gossip
+        | MessageClass::Failed
+        | MessageClass::Update => None,
     }
 }
 
-fn carried(message: &Message) -> Carried {
+fn classify(message: &Message) -> MessageClass {
     match message {
-        Message::Request(request) => asked(request),
-        Message::Reply { reply, .. } => answered(reply),
-        Message::Stream(_) | Message::Bytes { .. } => Carried::Stream,
-        Message::Snapshot(_) => Carried::Snapshot,
+        Message::Request(request) => classify_request(request),
+        Message::Reply { reply, .. } => classify_reply(reply),
+        Message::Stream(_) | Message::Bytes { .. } => MessageClass::Stream,
+        Message::Snapshot(_) => MessageClass::Snapshot,
         Message::Bus(message) => match message.kind {
-            BusKind::Ping | BusKind::Pong | BusKind::Meet => Carried::Gossip,
+            BusKind::Ping | BusKind::Pong | BusKind::Meet => MessageClass::Gossip,
             BusKind::FailoverAuthRequest
             | BusKind::FailoverAuthAck
             | BusKind::FailoverAuthNack
-            | BusKind::MfStart => Carried::Vote,
-            BusKind::Fail => Carried::Failed,
-            BusKind::Update => Carried::Update,
+            | BusKind::MfStart => MessageClass::Vote,
+            BusKind::Fail => MessageClass::Failed,
+            BusKind::Update => MessageClass::Update,
         },
     }
 }
 
-fn asked(request: &Request) -> Carried {
+fn classify_request(request: &Request) -> MessageClass {
     if let Command::Psync { failover, .. } = request.command {
         if failover {
-            Carried::HandOver
+            MessageClass::HandOver
         } else {
-            Carried::Psync
+            MessageClass::Psync
         }
     } else if request.tag.number().is_some() {
-        Carried::Command
+        MessageClass::Command
     } else if request.command.kind() == CommandKind::ReplConf {
-        Carried::ReplConf
+        MessageClass::ReplConf
     } else {
-        Carried::Request
+        MessageClass::Request
     }
 }
 
-fn answered(reply: &Reply) -> Carried {
+fn classify_reply(reply: &Reply) -> MessageClass {
     if matches!(reply, Reply::Continue { .. } | Reply::FullResync { .. }) {
-        Carried::SyncReply
+        MessageClass::SyncReply
     } else if reply.is_redirect() {
-        Carried::Redirect
+        MessageClass::Redirect
     } else if matches!(reply, Reply::Error(_)) {
-        Carried::Error
+        MessageClass::Error
     } else {
-        Carried::Answer
+        MessageClass::Answer
     }
 }

@@ -9,7 +9,7 @@
 //! use std::ops::ControlFlow;
 //!
 //! use rebound_batch::Error;
-//! use rebound_batch::pool::{Collector, Order, Outcome, Pool};
+//! use rebound_batch::pool::{Collector, ResultOrder, JobOutcome, Pool};
 //!
 //! struct Squares(Vec<u64>);
 //!
@@ -24,8 +24,8 @@
 //! }
 //!
 //! let mut squares = Squares(Vec::new());
-//! let square = |(): &mut (), n: u64, _: &_| Outcome::<u64, Error>::Done(n * n);
-//! Pool::new(2, Order::OfJobs).run(1..=4, || (), square, &mut squares)?;
+//! let square = |(): &mut (), n: u64, _: &_| JobOutcome::<u64, Error>::Done(n * n);
+//! Pool::new(2, ResultOrder::OfJobs).run(1..=4, || (), square, &mut squares)?;
 //! assert_eq!(squares.0, [1, 4, 9, 16]);
 //! # Ok::<(), Error>(())
 //! ```
@@ -38,7 +38,10 @@ use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use crate::guard::{Panic, guard};
+use crate::panics::{Panic, catch_panic};
+
+#[doc(hidden)]
+pub use crate::compat::pool::*;
 
 /// The longest interval between two calls of [`Collector::tick`].
 const TICK: Duration = Duration::from_millis(100);
@@ -50,7 +53,7 @@ pub fn available_threads() -> usize {
 
 /// The order in which results reach the collector.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum ResultOrder {
     /// In the order of jobs, up to the first that failed. Early results are buffered.
     OfJobs,
     /// In the order of completion, regardless of failures.
@@ -59,7 +62,7 @@ pub enum Order {
 
 /// The outcome of a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome<T, E> {
+pub enum JobOutcome<T, E> {
     /// The job succeeded.
     Done(T),
     /// The job failed.
@@ -68,11 +71,11 @@ pub enum Outcome<T, E> {
     Partly(T, E),
 }
 
-impl<T, E> From<Result<T, E>> for Outcome<T, E> {
-    fn from(result: Result<T, E>) -> Outcome<T, E> {
+impl<T, E> From<Result<T, E>> for JobOutcome<T, E> {
+    fn from(result: Result<T, E>) -> JobOutcome<T, E> {
         match result {
-            Ok(value) => Outcome::Done(value),
-            Err(error) => Outcome::Failed(error),
+            Ok(value) => JobOutcome::Done(value),
+            Err(error) => JobOutcome::Failed(error),
         }
     }
 }
@@ -83,16 +86,16 @@ pub trait Collector<T> {
     fn done(&mut self, job: usize, result: T);
 
     /// Runs after each result and at least several times a second. Returning `Break` sets the
-    /// [`Stop`].
+    /// [`StopFlag`].
     fn tick(&mut self) -> ControlFlow<()>;
 }
 
 /// A cancellation flag. Once it is set, the pool starts no more jobs. A long job should poll it and
 /// return its partial result.
 #[derive(Debug, Default)]
-pub struct Stop(AtomicBool);
+pub struct StopFlag(AtomicBool);
 
-impl Stop {
+impl StopFlag {
     #[inline]
     pub(crate) fn is_set(&self) -> bool {
         self.0.load(Ordering::Relaxed)
@@ -107,12 +110,12 @@ impl Stop {
 #[derive(Copy, Clone, Debug)]
 pub struct Pool {
     threads: usize,
-    order: Order,
+    order: ResultOrder,
 }
 
 impl Pool {
     /// Creates a pool with `threads` threads, but at least one.
-    pub fn new(threads: usize, order: Order) -> Pool {
+    pub fn new(threads: usize, order: ResultOrder) -> Pool {
         Pool {
             threads: threads.max(1),
             order,
@@ -143,7 +146,7 @@ impl Pool {
             }
         }
         let mut all = All(Vec::new());
-        let pool = Pool::new(self.threads, Order::OfJobs);
+        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
         pool.run(
             jobs,
             state,
@@ -162,7 +165,7 @@ impl Pool {
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         state: impl Fn() -> S + Sync,
-        work: impl Fn(&mut S, J, &Stop) -> Outcome<T, E> + Sync,
+        work: impl Fn(&mut S, J, &StopFlag) -> JobOutcome<T, E> + Sync,
         collector: &mut impl Collector<T>,
     ) -> Result<(), E>
     where
@@ -172,12 +175,12 @@ impl Pool {
         let jobs = jobs.into_iter();
         let most = jobs.size_hint().1.unwrap_or(usize::MAX);
         let threads = self.threads.min(most);
-        let shared = Shared {
+        let shared = JobQueue {
             jobs: Mutex::new(jobs.enumerate()),
-            stop: Stop::default(),
+            stop: StopFlag::default(),
             failed: AtomicBool::new(false),
         };
-        let mut results = Results {
+        let mut results = ReorderBuffer {
             order: self.order,
             early: BTreeMap::new(),
             next: 0,
@@ -210,30 +213,30 @@ impl Pool {
 }
 
 /// The state that all workers share.
-struct Shared<I> {
+struct JobQueue<I> {
     jobs: Mutex<Enumerate<I>>,
-    stop: Stop,
+    stop: StopFlag,
     /// Set once any job has failed.
     failed: AtomicBool,
 }
 
-impl<J, I: Iterator<Item = J>> Shared<I> {
+impl<J, I: Iterator<Item = J>> JobQueue<I> {
     fn worker<S, T, E: From<Panic>>(
         &self,
         state: &impl Fn() -> S,
-        work: &impl Fn(&mut S, J, &Stop) -> Outcome<T, E>,
-        sender: &SyncSender<(usize, Outcome<T, E>)>,
+        work: &impl Fn(&mut S, J, &StopFlag) -> JobOutcome<T, E>,
+        sender: &SyncSender<(usize, JobOutcome<T, E>)>,
     ) {
         let mut own = None;
         while let Some((number, job)) = self.take() {
-            let outcome = guard(|| work(own.get_or_insert_with(state), job, &self.stop));
+            let outcome = catch_panic(|| work(own.get_or_insert_with(state), job, &self.stop));
             let outcome = outcome.unwrap_or_else(|panic| {
                 own = None;
-                Outcome::Failed(panic.into())
+                JobOutcome::Failed(panic.into())
             });
             match outcome {
-                Outcome::Done(_) => {}
-                Outcome::Failed(_) | Outcome::Partly(..) => {
+                JobOutcome::Done(_) => {}
+                JobOutcome::Failed(_) | JobOutcome::Partly(..) => {
                     self.failed.store(true, Ordering::Relaxed);
                 }
             }
@@ -254,8 +257,8 @@ impl<J, I: Iterator<Item = J>> Shared<I> {
 }
 
 /// A buffer that delivers results in the requested order.
-struct Results<T, E> {
-    order: Order,
+struct ReorderBuffer<T, E> {
+    order: ResultOrder,
     /// Results that arrived before those of earlier jobs.
     early: BTreeMap<usize, T>,
     /// The next job to deliver.
@@ -264,12 +267,12 @@ struct Results<T, E> {
     failure: Option<(usize, E)>,
 }
 
-impl<T, E> Results<T, E> {
-    fn add(&mut self, job: usize, outcome: Outcome<T, E>, collector: &mut impl Collector<T>) {
+impl<T, E> ReorderBuffer<T, E> {
+    fn add(&mut self, job: usize, outcome: JobOutcome<T, E>, collector: &mut impl Collector<T>) {
         let (result, failure) = match outcome {
-            Outcome::Done(result) => (Some(result), None),
-            Outcome::Failed(failure) => (None, Some(failure)),
-            Outcome::Partly(result, failure) => (Some(result), Some(failure)),
+            JobOutcome::Done(result) => (Some(result), None),
+            JobOutcome::Failed(failure) => (None, Some(failure)),
+            JobOutcome::Partly(result, failure) => (Some(result), Some(failure)),
         };
         if let Some(failure) = failure
             && self.failure.as_ref().is_none_or(|(first, _)| job < *first)
@@ -278,16 +281,16 @@ impl<T, E> Results<T, E> {
         }
         let Some(result) = result else { return };
         match self.order {
-            Order::AsDone => collector.done(job, result),
-            Order::OfJobs => {
+            ResultOrder::AsDone => collector.done(job, result),
+            ResultOrder::OfJobs => {
                 self.early.insert(job, result);
-                self.hand_over(collector);
+                self.deliver_ready(collector);
             }
         }
     }
 
     /// Delivers the consecutive results, up to the first job that failed.
-    fn hand_over(&mut self, collector: &mut impl Collector<T>) {
+    fn deliver_ready(&mut self, collector: &mut impl Collector<T>) {
         let last = self
             .failure
             .as_ref()

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 
 /// Finding counts, by the name of the check.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct FoundTally(BTreeMap<String, Tally>);
+pub(super) struct FindingsTally(BTreeMap<String, CheckTally>);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Tally {
+struct CheckTally {
     runs: u64,
     findings: u64,
     /// The highest number of findings in one run, and the first seed that has it.
@@ -21,8 +21,8 @@ struct Tally {
 
 /// The findings of one check under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CheckFound {
+#[serde(rename = "CheckFound", deny_unknown_fields)]
+pub struct CheckFindings {
     /// The number of runs with at least one finding.
     pub runs: u64,
     /// The total number of findings.
@@ -34,29 +34,32 @@ pub struct CheckFound {
     pub worst_seed_findings: Option<u64>,
 }
 
-impl FoundTally {
+impl FindingsTally {
     /// Adds a run. Seeds must be added in ascending order.
     pub(super) fn add(&mut self, seed: u64, run: &RunReport) {
         for (check, findings) in &run.findings_total {
             if *findings > 0 {
-                self.0.entry(check.clone()).or_default().append(&Tally {
-                    runs: 1,
-                    findings: *findings,
-                    most: (*findings, seed),
-                });
+                self.0
+                    .entry(check.clone())
+                    .or_default()
+                    .append(&CheckTally {
+                        runs: 1,
+                        findings: *findings,
+                        most: (*findings, seed),
+                    });
             }
         }
     }
 
     /// Adds the runs of later seeds.
-    pub(super) fn append(&mut self, later: &FoundTally) {
+    pub(super) fn append(&mut self, later: &FindingsTally) {
         for (check, more) in &later.0 {
             self.0.entry(check.clone()).or_default().append(more);
         }
     }
 
-    pub(super) fn report(&self) -> BTreeMap<String, CheckFound> {
-        let found = |tally: &Tally| CheckFound {
+    pub(super) fn report(&self) -> BTreeMap<String, CheckFindings> {
+        let found = |tally: &CheckTally| CheckFindings {
             runs: tally.runs,
             findings: tally.findings,
             worst_seed: tally.most.1.to_string(),
@@ -69,8 +72,8 @@ impl FoundTally {
     }
 }
 
-impl Tally {
-    fn append(&mut self, later: &Tally) {
+impl CheckTally {
+    fn append(&mut self, later: &CheckTally) {
         self.runs += later.runs;
         self.findings += later.findings;
         if later.most.0 > self.most.0 {
