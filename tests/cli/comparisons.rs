@@ -196,27 +196,27 @@ fn a_state_of_another_comparison_is_refused() {
     let with = |seeds| [&[SLOW, CLEAN, "--seeds", seeds], &PAIR[..]].concat();
     refused(
         &[&[SLOW, "--seeds", "0..3"], &PAIR[..]].concat(),
-        "of scenarios",
+        "for scenarios",
     );
     refused(
         &[SLOW, CLEAN, "--seeds", "0..3"],
-        "of behaviours 8.0.0-rc1,merged",
+        "for behaviours 8.0.0-rc1,merged",
     );
     refused(
         &with("1..9"),
-        "of seeds 0..3, this comparison is of seeds 1..9",
+        "for seeds 0..3, but this comparison is for seeds 1..9",
     );
-    refused(&with("0..2"), "of seeds 0..3");
+    refused(&with("0..2"), "for seeds 0..3");
     let changed = |change: &dyn Fn(&mut Value)| {
         let mut other: Value = serde_json::from_str(&state).expect("JSON");
         change(&mut other);
         lab.write("state.json", &other.to_string());
     };
     changed(&|state| state["origin"]["model"] = Value::from("0"));
-    refused(&with("0..3"), "its checksum is not that of its content");
+    refused(&with("0..3"), "the checksum does not match");
     let verdicts = "/content/scenarios/0/figures/columns/1/verdicts/clean";
     changed(&|state| *state.pointer_mut(verdicts).expect("there") = Value::from(7));
-    refused(&with("0..3"), "its checksum is not that of its content");
+    refused(&with("0..3"), "the checksum does not match");
 }
 
 /// However a comparison is stopped, it goes on from there to the same report.

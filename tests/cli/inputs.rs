@@ -136,7 +136,7 @@ fn files_that_are_no_scenarios_are_refused() {
         ),
         (
             &["sweep", CLEAN, "--seeds", "0..5", "--resume", "huge.json"],
-            &["huge.json is not the state of a sweep"],
+            &["huge.json is not the checkpoint of a sweep"],
         ),
         (
             &["check", "--scenarios", "scenarios/canary.json"],

@@ -360,7 +360,7 @@ fn a_sweep_with_detail_is_the_same_for_any_number_of_threads_and_sittings() {
     let ended = lab.run(&["sweep", CANARY, "--seeds", "0..80", "--resume", "state"]);
     assert_eq!(ended.code, 2);
     assert!(
-        ended.stderr.contains("it was begun with --detail"),
+        ended.stderr.contains("it was started with --detail"),
         "{}",
         ended.stderr
     );

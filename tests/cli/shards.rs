@@ -89,20 +89,20 @@ fn what_does_not_fit_together_is_named() {
         ),
         (
             &[one, &"scenario".to_owned()],
-            "cannot merge scenario: it is of scenario canary",
+            "cannot merge scenario: it is for scenario canary",
         ),
         (
             &[one, &"behaviour".to_owned()],
-            "part-1 is of behaviour 8.0.1",
+            "part-1 is for behaviour 8.0.1",
         ),
-        (&[one, &"detail".to_owned()], "it was begun with --detail"),
+        (&[one, &"detail".to_owned()], "it was started with --detail"),
         (
             &[one, &"comparison".to_owned()],
-            "it is of schema rebound.compare-state",
+            "it is for schema rebound.compare-state",
         ),
         (
             &[one, &"cut".to_owned()],
-            "cut is not the state of a sweep: ",
+            "cut is not the checkpoint of a sweep: ",
         ),
         (&[one, &"changed".to_owned()], "checksum"),
         (&[&"half".to_owned()], "half is not the result of a sweep"),

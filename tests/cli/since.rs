@@ -58,7 +58,7 @@ fn a_sweep_says_what_is_new_and_fails_only_then_if_that_is_wanted() {
         assert!(ended.stderr.contains(part), "{}", ended.stderr);
     }
     let ended = lab.run(&["sweep", CANARY, "--seeds", "0..2", "--since", "one"]);
-    let part = "findings of scenario \"canary\" are followed, and an earlier report is of \
+    let part = "cannot compare the findings of scenario \"canary\" with an earlier report of \
                 \"handover-slow\"";
     assert!(ended.stderr.contains(part), "{}", ended.stderr);
 }

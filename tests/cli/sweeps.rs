@@ -196,27 +196,22 @@ fn a_state_of_another_sweep_is_refused() {
         );
         assert!(ended.stderr.contains(part), "{part}: {}", ended.stderr);
     };
-    refused(CLEAN, "0..4", &[], "of scenario");
+    refused(CLEAN, "0..4", &[], "for scenario");
     refused(
         CANARY,
         "0..3",
         &[],
-        "of seeds 0..4, this sweep is of seeds 0..3",
+        "for seeds 0..4, but this sweep is for seeds 0..3",
     );
-    refused(CANARY, "2..90", &[], "of seeds");
-    refused(CANARY, "0..4", &["--behaviour", "7.2.7"], "of behaviour");
+    refused(CANARY, "2..90", &[], "for seeds");
+    refused(CANARY, "0..4", &["--behaviour", "7.2.7"], "for behaviour");
     // Once, such a change was taken for a seed that gives two results.
     let mut other: Value = serde_json::from_str(&state).expect("JSON");
     let hash = &mut other["content"]["tally"]["flagged"][0]["trace_hash"];
     assert!(hash.is_string(), "{state}");
     *hash = Value::from("0".repeat(32));
     lab.write("state.json", &other.to_string());
-    refused(
-        CANARY,
-        "0..4",
-        &[],
-        "its checksum is not that of its content",
-    );
+    refused(CANARY, "0..4", &[], "the checksum does not match");
 }
 
 /// Sends a signal to a child and returns what it printed and its exit code.

@@ -206,7 +206,7 @@ pub fn check_scenario(reports: &[ReportFindings], scenario: &str) -> Result<(), 
     match reports.iter().find(is_other) {
         None => Ok(()),
         Some(other) => Err(Error::Input(format!(
-            "findings of scenario {} are followed, and an earlier report is of {}",
+            "cannot compare the findings of scenario {} with an earlier report of {}",
             quoted(scenario),
             quoted(&other.scenario)
         ))),

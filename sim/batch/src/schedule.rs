@@ -129,7 +129,7 @@ fn convert(
     let has_values = positional.streams.values().any(|texts| !texts.is_empty());
     if has_values && used.values().all(|used| *used == 0) {
         return Err(Error::Input(format!(
-            "{}: none of the schedule's streams exists in {}: is it of another scenario?",
+            "{}: none of the schedule's streams exists in {}: was it recorded for another scenario?",
             path.display(),
             case.plan.path
         )));

@@ -49,7 +49,7 @@ impl RunSpec {
         })?;
         match &self.schedule {
             Some(schedule) if schedule.fits_nothing(&report) => Err(Error::Input(format!(
-                "none of the schedule's {} choices fits this run of {}: they are of {} under {}",
+                "none of the schedule's {} choices fits this run of {}: they were recorded for {} under {}",
                 schedule.choices.choices.len(),
                 report.scenario,
                 schedule.scenario,

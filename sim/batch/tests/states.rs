@@ -133,7 +133,7 @@ fn a_state_says_what_it_is_of() {
     };
     refused_with(
         &|options| options.plan = shipped("clean-failover.json"),
-        "it is of scenario canary, this sweep is of scenario clean-failover",
+        "it is for scenario canary, but this sweep is for scenario clean-failover",
     );
     refused_with(
         &|options| {
@@ -141,18 +141,18 @@ fn a_state_says_what_it_is_of() {
             let text = std::fs::read_to_string(&options.plan.path).expect("a scenario") + "\n";
             options.plan = Arc::new(parse(&text, "canary.json").expect("a scenario"));
         },
-        "of scenario hash",
+        "for scenario hash",
     );
     refused_with(
         &|options| options.behaviour = Behaviour::named("7.2.7").expect("a name"),
-        "of behaviour",
+        "for behaviour",
     );
     refused_with(
         &|options| options.seeds = seeds("3..9"),
-        "it is of seeds 2..5, this sweep is of seeds 3..9",
+        "it is for seeds 2..5, but this sweep is for seeds 3..9",
     );
-    refused_with(&|options| options.detail = true, "begun without --detail");
-    refused_with(&|options| options.verify = true, "begun without --verify");
+    refused_with(&|options| options.detail = true, "started without --detail");
+    refused_with(&|options| options.verify = true, "started without --verify");
 
     let behaviours = ["8.0.0-rc1", "merged"].map(|name| Behaviour::named(name).expect("a name"));
     let comparison = CompareOptions {

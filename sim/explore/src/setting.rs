@@ -82,7 +82,7 @@ impl Setting {
             return whole("Sentinels");
         }
         if !plan.names.is_empty() {
-            return whole("names that lead to nodes");
+            return whole("entries in \"names\"");
         }
         let callers = callers(plan, behaviour, bounds);
         if let Some(why) = too_much(plan, &callers, bounds) {

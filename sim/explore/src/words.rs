@@ -54,10 +54,10 @@ impl Setting {
                 Sure::Operator(at, commands) => {
                     let kinds = commands.iter().map(|command| command.kind().name());
                     let kinds: Vec<&str> = kinds.collect();
-                    format!("{} is told {}", node(*at), kinds.join(" and "))
+                    format!("the operator runs {} on {}", kinds.join(" and "), node(*at))
                 }
-                Sure::Crash(at) => format!("{} dies", node(*at)),
-                Sure::Restart(at) => format!("{} is started again", node(*at)),
+                Sure::Crash(at) => format!("{} crashes", node(*at)),
+                Sure::Restart(at) => format!("{} restarts", node(*at)),
             },
             Step::Break(place) => {
                 let wire = wire(place);
@@ -72,8 +72,8 @@ impl Setting {
                     node(wire.to)
                 )
             }
-            Step::Crash(at) => format!("{} dies", node(at)),
-            Step::Restart(at) => format!("{} is started again", node(at)),
+            Step::Crash(at) => format!("{} crashes", node(at)),
+            Step::Restart(at) => format!("{} restarts", node(at)),
             Step::Wait => {
                 let passed = Duration(now.since(before.now).0 / 1_000_000 * 1_000_000);
                 format!("{passed} pass")

@@ -178,7 +178,7 @@ impl CheckpointFile {
     }
 
     fn read<T: SavedWork>(&self) -> Result<(Origin, T), Error> {
-        let expected = format!("the state of a {}", T::JOB);
+        let expected = format!("the checkpoint of a {}", T::JOB);
         let header: Header = files::read_json(&self.path, &expected)?;
         let version = header.schema.strip_prefix(T::KIND);
         let version = version.and_then(|rest| rest.strip_prefix('/'));
@@ -201,8 +201,7 @@ impl CheckpointFile {
             && checksum::of_text(covered, &files::read_text(&self.path)?) != Some(header.checksum)
         {
             return Err(self.refusal(
-                "it was damaged or changed: its checksum is not that of its content; remove it to \
-                 begin again",
+                "it is damaged or was edited: the checksum does not match; delete it to start over",
             ));
         }
         Ok((origin, content))
@@ -235,8 +234,8 @@ impl CheckpointFile {
             return Ok(());
         }
         Err(self.refusal(&format!(
-            "it is of {}, {} is of {}, and one result cannot mix the two; `rebound report` still \
-             shows the seeds that it finished",
+            "it is from {}, but {} is from {}, and one result cannot mix the two; `rebound \
+             report` still shows the seeds that it finished",
             cut(&theirs.to_string(), MAX_QUOTED),
             self.against,
             cut(&ours.to_string(), MAX_QUOTED),
@@ -253,7 +252,7 @@ impl CheckpointFile {
     ) -> Result<(), Error> {
         for (name, theirs, ours) in pairs {
             if theirs != ours {
-                let ours = format!("{} is of {name} {ours}", self.against);
+                let ours = format!("but {} is for {name} {ours}", self.against);
                 return Err(self.mismatch(name, theirs, &ours));
             }
         }
@@ -270,6 +269,6 @@ impl CheckpointFile {
 
     fn mismatch(&self, name: &str, theirs: &str, ours: &str) -> Error {
         let theirs = cut(theirs, MAX_QUOTED);
-        self.refusal(&format!("it is of {name} {theirs}, {ours}"))
+        self.refusal(&format!("it is for {name} {theirs}, {ours}"))
     }
 }

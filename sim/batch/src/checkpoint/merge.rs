@@ -42,8 +42,8 @@ fn covered_seeds<T: SavedWork>(mut shards: Vec<(&PathBuf, &T)>) -> Result<Seeds,
         let (seeds, done) = (shard.seeds(), shard.finished_count());
         if done < seeds.count() {
             return Err(Error::Input(format!(
-                "cannot merge {}: it has {done} of its {} seeds ({seeds}); the command that wrote \
-                 it goes on from there",
+                "cannot merge {}: it has {done} of its {} seeds ({seeds}); rerun the command that \
+                 wrote it to finish them",
                 path.display(),
                 seeds.count(),
             )));

@@ -60,7 +60,7 @@ impl<T: SavedWork> Checkpointer<T> {
         let failure = file::write(&file.path, &Origin::current(), &self.state).err();
         self.next_save = Instant::now() + SAVE_INTERVAL.max(began.elapsed() * SAVE_COST_FACTOR);
         if let (Some(failure), None) = (&failure, &self.failure) {
-            observer.warn(&format!("{failure}; the {} goes on", T::JOB));
+            observer.warn(&format!("{failure}; the {} continues", T::JOB));
         }
         self.failure = failure;
     }
@@ -72,7 +72,7 @@ impl<T: SavedWork> Checkpointer<T> {
     pub fn finish(self) -> Result<(), Error> {
         self.failure.map_or(Ok(()), |failure| {
             Err(Error::Resume(format!(
-                "{failure}; the report is complete, but the {} cannot be resumed from there",
+                "{failure}; the report is complete, but the {} cannot be resumed from that file",
                 T::JOB
             )))
         })

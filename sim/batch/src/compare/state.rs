@@ -92,7 +92,7 @@ impl SavedWork for SavedComparisons {
         ])?;
         let mut pairs = self.scenarios.iter().zip(&expected.scenarios);
         if pairs.any(|(theirs, ours)| !theirs.figures.has_figures_of(&ours.figures)) {
-            return Err(file.refusal("it has other figures"));
+            return Err(file.refusal("it has a different set of metrics"));
         }
         Ok(())
     }

@@ -123,7 +123,7 @@ impl Comparison {
     ) -> Result<Comparison, String> {
         let names: Vec<&str> = Metric::ALL.into_iter().map(Metric::name).collect();
         if saved.figures != names {
-            return Err("it has other figures".to_owned());
+            return Err("it has a different set of metrics".to_owned());
         }
         saved.check(behaviours.len())?;
         Ok(Comparison {
@@ -224,7 +224,7 @@ impl SavedComparison {
     /// Checks that there is one value for each seed and figure under each of `behaviours`.
     pub(super) fn check(&self, behaviours: usize) -> Result<(), String> {
         if self.columns.len() != behaviours {
-            return Err("its behaviours and its figures do not agree".to_owned());
+            return Err("its metrics do not match its behaviours".to_owned());
         }
         let seeds = self.seeds();
         let is_complete = |column: &BehaviourTally| {
@@ -233,7 +233,7 @@ impl SavedComparison {
                 && (column.values.iter()).all(|values| values.len() as u64 == seeds)
         };
         if !self.columns.iter().all(is_complete) {
-            return Err("its seeds and its figures do not agree".to_owned());
+            return Err("its metrics do not match its finished seeds".to_owned());
         }
         Ok(())
     }

@@ -113,22 +113,19 @@ pub(crate) fn describe_step(item: &Value) -> String {
     let what = match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
         ("command", Some(run)) => {
             let commands: Vec<String> = run.iter().map(text).collect();
-            format!(
-                "{} is told {}",
-                field("node").unwrap_or_default(),
-                commands.join(", ")
-            )
+            let node = field("node").unwrap_or_default();
+            format!("the operator runs {} on {node}", commands.join(", "))
         }
         (kind, _) => {
-            let whom = match (field("from"), field("to")) {
-                (Some(from), Some(to)) => format!("connections from {from} to {to}"),
-                (_, _) => field("node").unwrap_or_default(),
+            let subject = match (field("from"), field("to")) {
+                (Some(from), Some(to)) => format!("connections from {from} to {to} have"),
+                (_, _) => format!("{} has", field("node").unwrap_or_default()),
             };
             let lasts = field("lasts").map_or(String::new(), |lasts| format!(" for {lasts}"));
             let again = field("restart_after").map_or(String::new(), |after| {
                 format!(", and is back after {after}")
             });
-            format!("{whom} has a {}{lasts}{again}", kind.replace('_', " "))
+            format!("{subject} a {}{lasts}{again}", kind.replace('_', " "))
         }
     };
     format!("{when}{after}, {what}")

@@ -88,7 +88,7 @@ impl SavedWork for SavedSweep {
         ] {
             if theirs != ours {
                 let with = if theirs { "with" } else { "without" };
-                return Err(file.refusal(&format!("it was begun {with} {flag}")));
+                return Err(file.refusal(&format!("it was started {with} {flag}")));
             }
         }
         Ok(())
@@ -96,7 +96,7 @@ impl SavedWork for SavedSweep {
 
     fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {
         if !self.finished.in_order() || self.finished.count() != self.tally.verdicts().total() {
-            return Err(file.refusal("its seeds and its sums do not agree"));
+            return Err(file.refusal("its totals do not match its finished seeds"));
         }
         Ok(())
     }
