@@ -32,7 +32,7 @@ impl Bounds {
 
 /// The requested bounds. If `clients` or `commands` is `None`, increasing values are tried.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Asked {
+pub struct RequestedBounds {
     /// [`Bounds::clients`].
     pub clients: Option<u8>,
     /// [`Bounds::commands`].
@@ -46,12 +46,12 @@ pub struct Asked {
 }
 
 /// The default `(clients, commands)` pairs, in order of cost.
-const RUNGS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
+const DEFAULT_BOUNDS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
 
-impl Asked {
+impl RequestedBounds {
     /// Returns the bounds to explore in turn, until one exceeds the limits.
-    pub(crate) fn rungs(self) -> Vec<Bounds> {
-        let Asked {
+    pub(crate) fn sequence(self) -> Vec<Bounds> {
+        let RequestedBounds {
             clients,
             commands,
             losses,
@@ -62,7 +62,7 @@ impl Asked {
             clients.is_none_or(|clients| clients == *c)
                 && commands.is_none_or(|commands| commands == *n)
         };
-        let mut rungs: Vec<(u8, u8)> = RUNGS.into_iter().filter(fits).collect();
+        let mut rungs: Vec<(u8, u8)> = DEFAULT_BOUNDS.into_iter().filter(fits).collect();
         if rungs.is_empty() || (clients.is_some() && commands.is_some()) {
             rungs = vec![(clients.unwrap_or(2), commands.unwrap_or(1))];
         }

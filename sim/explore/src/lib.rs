@@ -8,7 +8,7 @@
 //! ```
 //! use std::sync::Arc;
 //!
-//! use rebound_explore::{Asked, ExploreOptions, explore};
+//! use rebound_explore::{RequestedBounds, ExploreOptions, explore};
 //!
 //! let text = r#"{
 //!     "name": "failover",
@@ -19,7 +19,7 @@
 //! let plan = Arc::new(rebound_sim::scenario::parse(text, "failover.json")?);
 //! let options = ExploreOptions {
 //!     behaviour: rebound_sim::scenario::behaviour_named("8.0.0-rc1")?,
-//!     asked: Asked { clients: Some(1), commands: Some(1), ..Asked::default() },
+//!     asked: RequestedBounds { clients: Some(1), commands: Some(1), ..RequestedBounds::default() },
 //!     check: None,
 //!     most_states: 10_000,
 //!     most_bytes: 1_000_000_000,
@@ -28,15 +28,16 @@
 //! };
 //! let report = explore(&options, &mut ())?;
 //! let bounce = &report.checks[0];
-//! assert!(bounce.broken.as_ref().is_some_and(|order| order.run.is_some()));
+//! assert!(bounce.broken.as_ref().is_some_and(|found| found.run.is_some()));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
 mod bounds;
-mod calls;
-mod found;
+mod clients;
+mod compat;
+mod describe;
 mod model;
-mod moment;
+mod output;
 mod report;
 mod search;
 mod setting;
@@ -44,12 +45,15 @@ mod state;
 mod step;
 #[cfg(test)]
 mod tests;
-mod timed;
-mod waiting;
+mod timed_run;
+mod timers;
+mod transition;
+mod violations;
 mod wire;
-mod words;
-mod written;
 
-pub use bounds::{Asked, Bounds};
-pub use report::{Counterexample, ExploreReport, Explored, Limit, Stopped};
+pub use bounds::{Bounds, RequestedBounds};
+pub use report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, StopReason};
 pub use search::{ExploreOptions, ExploreProgress, browse, explore};
+
+#[doc(hidden)]
+pub use crate::compat::root::*;

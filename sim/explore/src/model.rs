@@ -9,24 +9,24 @@ use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{NodeId, Server, WriteId};
 use stateright::{Model, Property};
 
-use crate::found::{Broken, CHECKS};
-use crate::moment::{Moment, Told, Tools};
-use crate::setting::{BEGINS, Setting, WRITES};
-use crate::state::{Calling, Kept, Left, Node, Process, State};
-use crate::step::Step;
-use crate::wire::{Way, Wire};
+use crate::setting::{MAX_WRITES, START_TIME, UntimedScenario};
+use crate::state::{ClientState, FaultBudget, Interned, NodeState, ServerProcess, SystemState};
+use crate::step::SearchStep;
+use crate::transition::{Scratch, Transition, WireEvent};
+use crate::violations::{CHECKS, Violations};
+use crate::wire::{Wire, WireDirection};
 
 /// The state space of a scenario within bounds.
 pub(crate) struct Exploration {
-    setting: Setting,
-    tools: Mutex<Tools>,
+    setting: UntimedScenario,
+    scratch: Mutex<Scratch>,
     /// A bit for each check whose first violation has been reported.
     known: AtomicU8,
     checks: Vec<CheckId>,
     /// Set to end the search.
     halt: Arc<AtomicBool>,
     /// The number of states that may still be expanded.
-    room: AtomicU64,
+    remaining_states: AtomicU64,
     /// The number of states at each depth so far.
     widths: Mutex<Vec<u64>>,
 }
@@ -35,35 +35,36 @@ impl Exploration {
     /// Creates the model. The search ends once `halt` is set, which the model itself does after
     /// `most` states.
     pub(crate) fn new(
-        setting: Setting,
+        setting: UntimedScenario,
         checks: &[CheckId],
-        (halt, most): (&Arc<AtomicBool>, u64),
+        halt: &Arc<AtomicBool>,
+        most: u64,
     ) -> Exploration {
         Exploration {
             setting,
-            tools: Mutex::default(),
+            scratch: Mutex::default(),
             known: AtomicU8::new(0),
             checks: checks.to_vec(),
             halt: Arc::clone(halt),
-            room: AtomicU64::new(most),
+            remaining_states: AtomicU64::new(most),
             widths: Mutex::default(),
         }
     }
 
     /// Lifts the state limit, so that `stateright` can replay the path to a discovery.
-    pub(crate) fn go_on(&self) {
-        self.room.store(u64::MAX, Ordering::Relaxed);
+    pub(crate) fn lift_limit(&self) {
+        self.remaining_states.store(u64::MAX, Ordering::Relaxed);
     }
 
     /// Returns the initial state, in which the replicas are synchronized and no client has started.
-    pub(crate) fn first(&self) -> State {
-        let Setting { plan, bounds, .. } = &self.setting;
+    pub(crate) fn first(&self) -> SystemState {
+        let UntimedScenario { plan, bounds, .. } = &self.setting;
         let node = |(place, node): (usize, &rebound_sim::scenario::NodePlan)| {
             let id = NodeId(place as u16);
             let mut server = Server::new(id);
             server.reset(plan.root_of(id));
-            Node {
-                process: Kept::new(Process {
+            NodeState {
+                process: Interned::new(ServerProcess {
                     server,
                     config: node.config.clone(),
                 }),
@@ -71,43 +72,43 @@ impl Exploration {
             }
         };
         let nodes = plan.nodes.iter().enumerate().map(node).collect();
-        let writes = WRITES / self.setting.callers.len().max(1) as u32;
-        let caller = |place: usize| Calling {
-            client: Kept::new(Client::new(ClientId(place as u32))),
+        let writes = MAX_WRITES / self.setting.callers.len().max(1) as u32;
+        let caller = |place: usize| ClientState {
+            client: Interned::new(Client::new(ClientId(place as u32))),
             begun: false,
             left: false,
             program: 0,
             next_write: WriteId(place as u32 * writes),
         };
         let callers = (0..self.setting.callers.len()).map(caller).collect();
-        let left = Left {
+        let left = FaultBudget {
             losses: bounds.losses,
             crashes: bounds.crashes,
             waits: bounds.waits,
         };
-        let mut state = State::new(nodes, callers, left);
-        self.moment(&mut state, |moment| moment.start(BEGINS));
+        let mut state = SystemState::new(nodes, callers, left);
+        self.transition(&mut state, |transition| transition.start(START_TIME));
         state
     }
 
     /// Returns the state after a step.
-    pub(crate) fn after(&self, last: &State, step: Step) -> State {
+    pub(crate) fn after(&self, last: &SystemState, step: SearchStep) -> SystemState {
         let mut state = last.clone();
         state.depth += 1;
-        self.moment(&mut state, |moment| moment.take(step));
+        self.transition(&mut state, |transition| transition.take(step));
         state
     }
 
-    pub(crate) fn setting(&self) -> &Setting {
+    pub(crate) fn setting(&self) -> &UntimedScenario {
         &self.setting
     }
 
     /// Runs `act` and also returns the connection events that it caused.
-    pub(crate) fn telling<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<Told>) {
-        self.tools().told = Some(Vec::new());
+    pub(crate) fn recording<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<WireEvent>) {
+        self.scratch().events = Some(Vec::new());
         let done = act();
-        let told = self.tools().told.take();
-        (done, told.unwrap_or_default())
+        let events = self.scratch().events.take();
+        (done, events.unwrap_or_default())
     }
 
     /// Returns the number of states reached at each depth.
@@ -115,7 +116,7 @@ impl Exploration {
         self.widths.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn count(&self, state: &State) {
+    fn count(&self, state: &SystemState) {
         let (mut widths, depth) = (self.widths(), state.depth as usize);
         if widths.len() <= depth {
             widths.resize(depth + 1, 0);
@@ -123,17 +124,21 @@ impl Exploration {
         widths[depth] += 1;
     }
 
-    fn tools(&self) -> MutexGuard<'_, Tools> {
-        self.tools.lock().unwrap_or_else(PoisonError::into_inner)
+    fn scratch(&self) -> MutexGuard<'_, Scratch> {
+        self.scratch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn moment(&self, state: &mut State, act: impl FnOnce(&mut Moment<'_>)) {
-        act(&mut Moment::new(&self.setting, &mut self.tools(), state));
+    fn transition(&self, state: &mut SystemState, act: impl FnOnce(&mut Transition<'_>)) {
+        act(&mut Transition::new(
+            &self.setting,
+            &mut self.scratch(),
+            state,
+        ));
     }
 
     /// Adds the steps that start a client. By symmetry, only the first waiting client of a group
     /// may start.
-    fn beginnings(&self, state: &State, steps: &mut Vec<Step>) {
+    fn start_steps(&self, state: &SystemState, steps: &mut Vec<SearchStep>) {
         let callers = &self.setting.callers;
         for (place, caller) in callers.iter().enumerate() {
             let first = place == 0
@@ -144,7 +149,7 @@ impl Exploration {
             }
             let programs = (caller.specs.len() as u32).pow(self.setting.bounds.commands.into());
             for start in 0..caller.start.len() as u8 {
-                steps.extend((0..programs).map(|program| Step::Begin {
+                steps.extend((0..programs).map(|program| SearchStep::Begin {
                     client: place as u8,
                     start,
                     program,
@@ -156,33 +161,33 @@ impl Exploration {
 
 impl Model for Exploration {
     /// Boxed, because the search queue moves states around.
-    type State = Box<State>;
-    type Action = Step;
+    type State = Box<SystemState>;
+    type Action = SearchStep;
 
-    fn init_states(&self) -> Vec<Box<State>> {
+    fn init_states(&self) -> Vec<Box<SystemState>> {
         vec![Box::new(self.first())]
     }
 
-    fn actions(&self, state: &Box<State>, steps: &mut Vec<Step>) {
+    fn actions(&self, state: &Box<SystemState>, steps: &mut Vec<SearchStep>) {
         self.count(state);
         if self.halt.load(Ordering::Relaxed) {
             return;
         }
-        if self.room.fetch_sub(1, Ordering::Relaxed) == 0 {
+        if self.remaining_states.fetch_sub(1, Ordering::Relaxed) == 0 {
             self.halt.store(true, Ordering::Relaxed);
             return;
         }
         let wires = || (0..).zip(&state.wires);
         for (place, wire) in wires() {
-            for way in [Way::Forward, Way::Backward] {
-                if !wire.ways[way as usize].is_empty() {
-                    steps.push(Step::Deliver(place, way));
+            for direction in [WireDirection::Forward, WireDirection::Backward] {
+                if !wire.queues[direction as usize].is_empty() {
+                    steps.push(SearchStep::Deliver(place, direction));
                 }
             }
         }
-        self.beginnings(state, steps);
+        self.start_steps(state, steps);
         if usize::from(state.steps) < self.setting.steps.len() {
-            steps.push(Step::Sure);
+            steps.push(SearchStep::Scripted);
         }
         let down = |node: &NodeId| !state.nodes[usize::from(node.0)].up;
         let nodes = (0..state.nodes.len() as u16).map(NodeId);
@@ -191,7 +196,7 @@ impl Model for Exploration {
                 .clone()
                 .filter(down)
                 .filter(|node| self.setting.may_return(*node))
-                .map(Step::Restart),
+                .map(SearchStep::Restart),
         );
         let idle = steps.is_empty();
         let unfinished = state.is_unfinished();
@@ -199,47 +204,47 @@ impl Model for Exploration {
             return;
         }
         if (idle || state.left.waits > 0) && state.now < state.until {
-            steps.push(Step::Wait);
+            steps.push(SearchStep::Wait);
         }
         if state.left.losses > 0 {
             let whole = |wire: &Wire| !wire.cut && wire.has == [true, true];
             steps.extend(
                 wires()
                     .filter(|(_, wire)| whole(wire))
-                    .map(|(place, _)| Step::Break(place)),
+                    .map(|(place, _)| SearchStep::Break(place)),
             );
         }
         if state.left.crashes > 0 {
-            steps.extend(nodes.filter(|node| !down(node)).map(Step::Crash));
+            steps.extend(nodes.filter(|node| !down(node)).map(SearchStep::Crash));
         }
     }
 
-    fn next_state(&self, last: &Box<State>, step: Step) -> Option<Box<State>> {
+    fn next_state(&self, last: &Box<SystemState>, step: SearchStep) -> Option<Box<SystemState>> {
         Some(Box::new(self.after(last, step)))
     }
 
-    fn format_step(&self, last: &Box<State>, step: Step) -> Option<String> {
+    fn format_step(&self, last: &Box<SystemState>, step: SearchStep) -> Option<String> {
         let next = self.after(last, step);
         Some(format!(
             "{}\n{next:?}",
-            self.setting.told(last, step, next.now)
+            self.setting.describe_step(last, step, next.now)
         ))
     }
 
     fn properties(&self) -> Vec<Property<Exploration>> {
-        let wanted = |(check, _): &(CheckId, Holds)| self.checks.contains(check);
-        let all = CHECKS.into_iter().zip(HOLDS).filter(wanted);
+        let wanted = |(check, _): &(CheckId, Predicate)| self.checks.contains(check);
+        let all = CHECKS.into_iter().zip(PREDICATES).filter(wanted);
         all.map(|(check, holds)| Property::always(check.name(), holds))
             .collect()
     }
 }
 
 /// The predicate of a property.
-type Holds = fn(&Exploration, &Box<State>) -> bool;
+type Predicate = fn(&Exploration, &Box<SystemState>) -> bool;
 
 /// One predicate for each of [`CHECKS`], because `stateright` takes function pointers, not
 /// closures.
-const HOLDS: [Holds; CHECKS.len()] = [
+const PREDICATES: [Predicate; CHECKS.len()] = [
     |all, state| all.holds(state, CHECKS[0]),
     |all, state| all.holds(state, CHECKS[1]),
     |all, state| all.holds(state, CHECKS[2]),
@@ -250,11 +255,11 @@ const HOLDS: [Holds; CHECKS.len()] = [
 impl Exploration {
     /// Returns `false` only for the first state that violates `check`. That state has the shortest
     /// path, and `stateright` would replace it with any later one.
-    fn holds(&self, state: &State, check: CheckId) -> bool {
+    fn holds(&self, state: &SystemState, check: CheckId) -> bool {
         if !state.broken.has(check) {
             return true;
         }
-        let mut known = Broken::default();
+        let mut known = Violations::default();
         known.add(check);
         self.known.fetch_or(known.word(), Ordering::Relaxed) & known.word() != 0
     }

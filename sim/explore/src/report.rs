@@ -28,9 +28,9 @@ pub struct ExploreReport {
     /// The reason for stopping, with an estimate of the remaining work. Missing if the search is
     /// complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<Stopped>,
+    pub stopped: Option<EarlyStop>,
     /// The result of each check.
-    pub checks: Vec<Explored>,
+    pub checks: Vec<CheckVerdict>,
     /// The parts of the scenario that the exploration ignores, with the reasons.
     pub left_out: Vec<String>,
 }
@@ -42,10 +42,10 @@ impl ExploreReport {
 
 /// The circumstances of a search that was stopped early.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Stopped {
+#[serde(rename = "Stopped", deny_unknown_fields)]
+pub struct EarlyStop {
     /// The limit that stopped it.
-    pub by: Limit,
+    pub by: StopReason,
     /// The estimated number of states five steps deeper, extrapolated from the latest growth rate.
     /// Missing if the search was too short.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -54,8 +54,8 @@ pub struct Stopped {
 
 /// The reason that a search was stopped.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Limit {
+#[serde(rename = "Limit", rename_all = "kebab-case")]
+pub enum StopReason {
     /// The number of states.
     States,
     /// The memory of the process.
@@ -64,11 +64,11 @@ pub enum Limit {
     Interrupt,
 }
 
-impl Stopped {
+impl EarlyStop {
     /// Estimates from the number of states at each depth. The last depth is incomplete.
-    pub(crate) fn new(by: Limit, widths: &[u64]) -> Stopped {
+    pub(crate) fn new(by: StopReason, widths: &[u64]) -> EarlyStop {
         let [earlier @ .., before, last, _] = widths else {
-            return Stopped { by, estimate: None };
+            return EarlyStop { by, estimate: None };
         };
         let next = |width: &u64| {
             let wider = (u128::from(*width) * u128::from(*last)).checked_div((*before).into())?;
@@ -77,7 +77,7 @@ impl Stopped {
         // The last complete depth, the incomplete one, and five more.
         let ahead = std::iter::successors(Some(*last), next).take(7);
         let estimate = ahead.fold(earlier.iter().sum::<u64>() + before, u64::saturating_add);
-        Stopped {
+        EarlyStop {
             by,
             estimate: Some(estimate.max(widths.iter().sum())),
         }
@@ -86,8 +86,8 @@ impl Stopped {
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Explored {
+#[serde(rename = "Explored", deny_unknown_fields)]
+pub struct CheckVerdict {
     /// The check.
     pub check: CheckId,
     /// A shortest interleaving that violates the check, if there is one.
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn the_estimate_continues_the_last_whole_step() {
-        let estimate = |widths: &[u64]| Stopped::new(Limit::States, widths).estimate;
+        let estimate = |widths: &[u64]| EarlyStop::new(StopReason::States, widths).estimate;
         assert_eq!(estimate(&[1, 2, 4, 3]), Some(511));
         assert_eq!(estimate(&[1, 8, 4, 1]), Some(16));
         assert_eq!(estimate(&[1, 10_000, 7]), Some(u64::MAX));

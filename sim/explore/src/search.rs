@@ -17,12 +17,12 @@ use rebound_sim::valkey::Behaviour;
 use serde_json::Value;
 use stateright::{Checker, Model};
 
-use crate::bounds::{Asked, Bounds};
+use crate::bounds::{Bounds, RequestedBounds};
 use crate::model::Exploration;
-use crate::report::{Counterexample, ExploreReport, Explored, Limit, Stopped};
-use crate::setting::Setting;
-use crate::step::Step;
-use crate::timed::confirmed;
+use crate::report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, StopReason};
+use crate::setting::UntimedScenario;
+use crate::step::SearchStep;
+use crate::timed_run::confirm;
 
 /// The options of [`explore`] and [`browse`].
 pub struct ExploreOptions {
@@ -31,7 +31,7 @@ pub struct ExploreOptions {
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
     /// The requested bounds.
-    pub asked: Asked,
+    pub asked: RequestedBounds,
     /// Restricts the search to one check.
     pub check: Option<CheckId>,
     /// The number of states at which the search stops.
@@ -57,11 +57,11 @@ pub struct ExploreProgress {
 const TICK: Duration = Duration::from_millis(50);
 
 /// The result of a search within one set of bounds.
-struct Searched {
+struct SearchOutcome {
     bounds: Bounds,
     states: u64,
     depth: u64,
-    stopped: Option<Stopped>,
+    stopped: Option<EarlyStop>,
     broken: Vec<(CheckId, Counterexample)>,
 }
 
@@ -74,7 +74,7 @@ pub fn explore(
     options: &ExploreOptions,
     observer: &mut dyn Observer<ExploreProgress>,
 ) -> Result<ExploreReport, Error> {
-    let first = Setting::new(&options.plan, options.behaviour, Bounds::NOTHING);
+    let first = UntimedScenario::new(&options.plan, options.behaviour, Bounds::NOTHING);
     let first = first.map_err(Error::Input)?;
     let mut wanted: Vec<CheckId> = first.checks().collect();
     if let Some(check) = options.check {
@@ -85,8 +85,8 @@ pub fn explore(
     }
     let mut found: Vec<(CheckId, Counterexample)> = Vec::new();
     let mut last = None;
-    for bounds in options.asked.rungs() {
-        let setting = match Setting::new(&options.plan, options.behaviour, bounds) {
+    for bounds in options.asked.sequence() {
+        let setting = match UntimedScenario::new(&options.plan, options.behaviour, bounds) {
             // These bounds are too large, so the previous result stands.
             Err(_) if last.is_some() => break,
             setting => setting.map_err(Error::Input)?,
@@ -110,7 +110,7 @@ pub fn explore(
         }
     }
     let last = last.ok_or(Error::Stopped)?;
-    let of = |check: CheckId| Explored {
+    let of = |check: CheckId| CheckVerdict {
         check,
         broken: found
             .iter()
@@ -150,14 +150,15 @@ pub fn browse<E: From<Error>>(
     port: u16,
     ready: impl FnOnce() -> Result<(), E>,
 ) -> Result<Infallible, E> {
-    let bounds = options.asked.rungs()[0];
-    let setting = Setting::new(&options.plan, options.behaviour, bounds).map_err(Error::Input)?;
+    let bounds = options.asked.sequence()[0];
+    let setting =
+        UntimedScenario::new(&options.plan, options.behaviour, bounds).map_err(Error::Input)?;
     let checks: Vec<CheckId> = setting.checks().collect();
     let here = (Ipv4Addr::LOCALHOST, port);
     let taken = |error| Error::Input(format!("port {port} cannot be opened: {error}"));
     drop(TcpListener::bind(here).map_err(taken)?);
     ready()?;
-    let all = Exploration::new(setting, &checks, (&Arc::default(), u64::MAX));
+    let all = Exploration::new(setting, &checks, &Arc::default(), u64::MAX);
     let _ = all.checker().serve(here);
     Err(Error::Stopped.into())
 }
@@ -165,17 +166,17 @@ pub fn browse<E: From<Error>>(
 /// Searches all interleavings within one set of bounds.
 fn search(
     options: &ExploreOptions,
-    setting: Setting,
+    setting: UntimedScenario,
     checks: &[CheckId],
     observer: &mut dyn Observer<ExploreProgress>,
-) -> Result<Searched, Error> {
+) -> Result<SearchOutcome, Error> {
     let bounds = setting.bounds;
     let halt = Arc::new(AtomicBool::new(false));
-    let exploration = Exploration::new(setting, checks, (&halt, options.most_states));
+    let exploration = Exploration::new(setting, checks, &halt, options.most_states);
     // With one thread the search is deterministic, and its first counterexample is a shortest one.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
-    let mut limit = Limit::States;
+    let mut limit = StopReason::States;
     while handles.iter().any(|handle| !handle.is_finished()) {
         let progress = ExploreProgress {
             bounds,
@@ -184,8 +185,8 @@ fn search(
         };
         let bytes = memory_stats().map_or(0, |memory| memory.physical_mem as u64);
         let reached = match observer.progress(&progress) {
-            ControlFlow::Break(()) => Some(Limit::Interrupt),
-            ControlFlow::Continue(()) => (bytes > options.most_bytes).then_some(Limit::Memory),
+            ControlFlow::Break(()) => Some(StopReason::Interrupt),
+            ControlFlow::Continue(()) => (bytes > options.most_bytes).then_some(StopReason::Memory),
         };
         if let Some(reached) = reached
             && !halt.swap(true, Ordering::Relaxed)
@@ -203,19 +204,19 @@ fn search(
     })?;
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
-    let stopped = halted.then(|| Stopped::new(limit, &model.widths()));
-    model.go_on();
+    let stopped = halted.then(|| EarlyStop::new(limit, &model.widths()));
+    model.lift_limit();
     let discoveries = checker.discoveries();
     let mut broken = Vec::new();
     for check in checks {
         if let Some(path) = discoveries.get(check.name()) {
             let steps = path.clone().into_actions();
-            let order = counterexample(options, model, (bounds, &steps), *check)?;
+            let order = counterexample(options, model, &steps, *check)?;
             broken.push((*check, order));
         }
     }
     let all_found = broken.len() == checks.len();
-    Ok(Searched {
+    Ok(SearchOutcome {
         bounds,
         states: checker.unique_state_count() as u64,
         depth: checker.max_depth() as u64,
@@ -227,16 +228,16 @@ fn search(
 fn counterexample(
     options: &ExploreOptions,
     model: &Exploration,
-    (bounds, steps): (Bounds, &[Step]),
+    steps: &[SearchStep],
     check: CheckId,
 ) -> Result<Counterexample, Error> {
-    let run = match confirmed(model, steps, check) {
+    let run = match confirm(model, steps, check) {
         Some(scenario) => Some(smallest(scenario, check, options.threads)?),
         None => None,
     };
     Ok(Counterexample {
-        bounds,
-        steps: model.in_words(steps),
+        bounds: model.setting().bounds,
+        steps: model.describe_steps(steps),
         run,
     })
 }

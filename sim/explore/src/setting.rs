@@ -10,11 +10,11 @@ use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
 use rebound_sim::world::client_specs;
 
 use crate::bounds::Bounds;
-use crate::found::CHECKS;
-use crate::state::{Node, State};
+use crate::state::{NodeState, SystemState};
+use crate::violations::CHECKS;
 
 /// The fixed description of one client.
-pub(crate) struct Caller {
+pub(crate) struct ClientSetup {
     /// The index of its group in the plan.
     pub group: usize,
     /// The addresses at which it may start.
@@ -25,7 +25,7 @@ pub(crate) struct Caller {
 
 /// A step of the scenario's timeline, which every complete interleaving takes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Sure {
+pub(crate) enum ScriptedStep {
     /// An operator runs commands on a node's own host.
     Operator(NodeId, Vec<Command>),
     /// A process crashes.
@@ -35,31 +35,31 @@ pub(crate) enum Sure {
 }
 
 /// The constant inputs of an exploration.
-pub(crate) struct Setting {
+pub(crate) struct UntimedScenario {
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     pub behaviours: Vec<&'static Behaviour>,
-    pub callers: Vec<Caller>,
+    pub callers: Vec<ClientSetup>,
     /// The scripted steps, each with its index in the timeline.
-    pub steps: Vec<(usize, Sure)>,
+    pub steps: Vec<(usize, ScriptedStep)>,
     pub bounds: Bounds,
     /// The time without a step after which unfinished work counts as stuck.
-    pub patience: Duration,
+    pub stuck_after: Duration,
     /// Enables partial-order reduction.
     pub reduced: bool,
 }
 
 /// The time at which clients and operators start. All replicas are synchronized by then.
-pub(crate) const BEGINS: Time = Time(1_030_000_000);
+pub(crate) const START_TIME: Time = Time(1_030_000_000);
 
 /// The maximum number of writes, because a state has one bit for each acknowledged write.
-pub(crate) const WRITES: u32 = u64::BITS;
+pub(crate) const MAX_WRITES: u32 = u64::BITS;
 
 /// The maximum number of command sequences per client. Each is a separate step from the initial
 /// state.
-const MOST_PROGRAMS: u64 = 10_000;
+const MAX_PROGRAMS: u64 = 10_000;
 
-impl Setting {
+impl UntimedScenario {
     /// Prepares `plan` for exploration under `behaviour`.
     ///
     /// # Errors
@@ -68,7 +68,7 @@ impl Setting {
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         bounds: Bounds,
-    ) -> Result<Setting, String> {
+    ) -> Result<UntimedScenario, String> {
         let whole = |what: &str| {
             Err(format!(
                 "{} has {what}: explore supports only plain standalone servers",
@@ -85,18 +85,18 @@ impl Setting {
             return whole("entries in \"names\"");
         }
         let callers = callers(plan, behaviour, bounds);
-        if let Some(why) = too_much(plan, &callers, bounds) {
+        if let Some(why) = check_size(plan, &callers, bounds) {
             return Err(format!("{}: {why}", plan.name));
         }
         let behaviours = plan.nodes.iter();
-        Ok(Setting {
+        Ok(UntimedScenario {
             behaviour,
             behaviours: behaviours
                 .map(|node| node.behaviour.unwrap_or(behaviour))
                 .collect(),
             callers,
             steps: steps(plan),
-            patience: plan.checks.stuck_client.within + Duration::secs(1),
+            stuck_after: plan.checks.stuck_client.within + Duration::secs(1),
             plan: plan.clone(),
             bounds,
             reduced: true,
@@ -104,8 +104,8 @@ impl Setting {
     }
 
     /// Returns whether a scripted step or a restart is still to come.
-    pub(crate) fn goes_on(&self, state: &State) -> bool {
-        let returns = |(node, one): (u16, &Node)| !one.up && self.may_return(NodeId(node));
+    pub(crate) fn has_pending_steps(&self, state: &SystemState) -> bool {
+        let returns = |(node, one): (u16, &NodeState)| !one.up && self.may_return(NodeId(node));
         usize::from(state.steps) < self.steps.len() || (0..).zip(&state.nodes).any(returns)
     }
 
@@ -114,13 +114,13 @@ impl Setting {
         !self
             .steps
             .iter()
-            .any(|(_, step)| *step == Sure::Crash(node))
+            .any(|(_, step)| *step == ScriptedStep::Crash(node))
     }
 
     /// Describes the parts of the scenario that the exploration ignores.
     pub(crate) fn left_out(&self) -> Vec<String> {
         let items = self.plan.timeline.iter().enumerate();
-        let gone = items.filter(|(_, item)| sure(&item.action).is_none());
+        let gone = items.filter(|(_, item)| scripted_steps(&item.action).is_none());
         let mut left_out: Vec<String> = gone
             .map(|(place, _)| {
                 format!(
@@ -144,30 +144,33 @@ impl Setting {
     }
 
     /// Returns the supported checks that the scenario enables.
-    pub(crate) fn checks(&self) -> impl Iterator<Item = CheckId> {
+    pub(crate) fn checks(&self) -> impl Iterator<QueuedPayload = CheckId> {
         let on = |check: &CheckId| self.plan.checks.enabled(*check);
         CHECKS.into_iter().filter(on)
     }
 }
 
-fn steps(plan: &Plan) -> Vec<(usize, Sure)> {
+fn steps(plan: &Plan) -> Vec<(usize, ScriptedStep)> {
     let items = plan.timeline.iter().enumerate();
     let steps = items.flat_map(|(place, item)| {
-        let steps = sure(&item.action).into_iter().flatten();
+        let steps = scripted_steps(&item.action).into_iter().flatten();
         steps.map(move |step| (place, step))
     });
     steps.collect()
 }
 
 /// Returns the steps for `action`, or `None` if arbitrary delays and losses subsume it.
-fn sure(action: &Action) -> Option<Vec<Sure>> {
+fn scripted_steps(action: &Action) -> Option<Vec<ScriptedStep>> {
     match action {
-        Action::Operator(node, commands) => Some(vec![Sure::Operator(*node, commands.clone())]),
-        Action::Crash(node, None) => Some(vec![Sure::Crash(*node)]),
-        Action::Crash(node, Some(_)) | Action::HostDown(node, _) => {
-            Some(vec![Sure::Crash(*node), Sure::Restart(*node)])
+        Action::Operator(node, commands) => {
+            Some(vec![ScriptedStep::Operator(*node, commands.clone())])
         }
-        Action::Restart(node) => Some(vec![Sure::Restart(*node)]),
+        Action::Crash(node, None) => Some(vec![ScriptedStep::Crash(*node)]),
+        Action::Crash(node, Some(_)) | Action::HostDown(node, _) => Some(vec![
+            ScriptedStep::Crash(*node),
+            ScriptedStep::Restart(*node),
+        ]),
+        Action::Restart(node) => Some(vec![ScriptedStep::Restart(*node)]),
         Action::Point(..)
         | Action::JumpClock(..)
         | Action::Sentinel(..)
@@ -180,7 +183,7 @@ fn sure(action: &Action) -> Option<Vec<Sure>> {
 }
 
 /// Returns the clients, dealt round-robin from the groups and sorted by group.
-fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Caller> {
+fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<ClientSetup> {
     let groups = plan.groups.len();
     let mut places: Vec<usize> = match groups {
         0 => Vec::new(),
@@ -190,7 +193,7 @@ fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Ca
     };
     places.sort_unstable();
     let specs = specs(plan, behaviour, bounds);
-    let caller = |group: usize| Caller {
+    let caller = |group: usize| ClientSetup {
         group,
         start: plan.groups[group].start.clone(),
         specs: specs[group].each_command(),
@@ -217,24 +220,24 @@ fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Clie
 }
 
 /// Returns an error message if the clients have too many command sequences or writes.
-fn too_much(plan: &Plan, callers: &[Caller], bounds: Bounds) -> Option<String> {
+fn check_size(plan: &Plan, callers: &[ClientSetup], bounds: Bounds) -> Option<String> {
     let (clients, commands) = (callers.len() as u64, u64::from(bounds.commands));
     callers.iter().find_map(|caller| {
         let kinds = caller.specs.len() as u64;
         let programs = kinds.pow(bounds.commands.into());
-        if programs > MOST_PROGRAMS {
+        if programs > MAX_PROGRAMS {
             return Some(format!(
                 "{commands} commands of {kinds} kinds give {programs} command sequences per \
                  client: \
-                 expected at most {MOST_PROGRAMS}, with fewer commands or a smaller workload.mix"
+                 expected at most {MAX_PROGRAMS}, with fewer commands or a smaller workload.mix"
             ));
         }
         let each = u64::from(plan.groups[caller.group].workload.most_writes());
         let writes = clients * commands * each;
-        (writes > WRITES.into()).then(|| {
+        (writes > MAX_WRITES.into()).then(|| {
             format!(
                 "{clients} clients with {commands} commands of up to {each} writes make {writes} \
-                 writes: expected at most {WRITES}, with fewer clients, fewer commands or a smaller \
+                 writes: expected at most {MAX_WRITES}, with fewer clients, fewer commands or a smaller \
                  workload.transaction_size"
             )
         })

@@ -11,24 +11,27 @@ use rebound_sim::client::{Client, ConnSlot};
 use rebound_sim::valkey::{Config, Server, Snapshots, WriteId};
 use xxhash_rust::xxh3::Xxh3Default;
 
-use crate::found::Broken;
+use crate::violations::Violations;
 use crate::wire::{Wire, WireState};
 
 /// A copy-on-write value with a cached hash. States share it, because most steps leave it
 /// unchanged.
 #[derive(Clone, Debug)]
-pub(crate) struct Kept<T>(Arc<Printed<T>>);
+pub(crate) struct Interned<T>(Arc<Hashed<T>>);
 
 #[derive(Clone, Debug)]
-struct Printed<T> {
+struct Hashed<T> {
     value: T,
     /// The hash, or `None` if the value has changed since it was computed.
-    print: Option<u64>,
+    fingerprint: Option<u64>,
 }
 
-impl<T: Clone + Hash> Kept<T> {
-    pub(crate) fn new(value: T) -> Kept<T> {
-        Kept(Arc::new(Printed { value, print: None }))
+impl<T: Clone + Hash> Interned<T> {
+    pub(crate) fn new(value: T) -> Interned<T> {
+        Interned(Arc::new(Hashed {
+            value,
+            fingerprint: None,
+        }))
     }
 
     pub(crate) fn get(&self) -> &T {
@@ -36,78 +39,78 @@ impl<T: Clone + Hash> Kept<T> {
     }
 
     /// Returns an unshared copy to modify, and invalidates the hash.
-    pub(crate) fn change(&mut self) -> &mut T {
+    pub(crate) fn make_mut(&mut self) -> &mut T {
         let own = Arc::make_mut(&mut self.0);
-        own.print = None;
+        own.fingerprint = None;
         &mut own.value
     }
 
     /// Returns the value if it has been modified since it was last hashed.
-    pub(crate) fn changed(&mut self) -> Option<&mut T> {
-        match self.0.print {
+    pub(crate) fn if_changed(&mut self) -> Option<&mut T> {
+        match self.0.fingerprint {
             Some(_) => None,
-            None => Some(self.change()),
+            None => Some(self.make_mut()),
         }
     }
 
     /// Returns the hash, computing it if needed, and deduplicates the value against `known`.
-    fn seal(&mut self, known: &mut Known<T>) -> u64 {
-        if let Some(print) = self.0.print {
-            return print;
+    fn seal(&mut self, known: &mut InternTable<T>) -> u64 {
+        if let Some(fingerprint) = self.0.fingerprint {
+            return fingerprint;
         }
-        let print = print(&self.0.value);
-        match known.entry(print) {
+        let fingerprint = hash_of(&self.0.value);
+        match known.entry(fingerprint) {
             Entry::Occupied(one) => self.0 = Arc::clone(one.get()),
             Entry::Vacant(place) => {
-                Arc::make_mut(&mut self.0).print = Some(print);
+                Arc::make_mut(&mut self.0).fingerprint = Some(fingerprint);
                 place.insert(Arc::clone(&self.0));
             }
         }
-        print
+        fingerprint
     }
 }
 
 /// All interned values of one type, by hash.
-type Known<T> = BTreeMap<u64, Arc<Printed<T>>>;
+type InternTable<T> = BTreeMap<u64, Arc<Hashed<T>>>;
 
 /// The intern tables for all components of a state.
 #[derive(Default)]
-pub(crate) struct Parts {
-    processes: Known<Process>,
-    clients: Known<Client>,
-    wires: Known<WireState>,
-    snapshots: Known<Snapshots>,
+pub(crate) struct InternTables {
+    processes: InternTable<ServerProcess>,
+    clients: InternTable<Client>,
+    wires: InternTable<WireState>,
+    snapshots: InternTable<Snapshots>,
 }
 
-fn print(value: &impl Hash) -> u64 {
+fn hash_of(value: &impl Hash) -> u64 {
     let mut hasher = Xxh3Default::new();
     value.hash(&mut hasher);
     hasher.finish()
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(crate) struct Process {
+pub(crate) struct ServerProcess {
     pub server: Server,
     pub config: Config,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Node {
-    pub process: Kept<Process>,
+pub(crate) struct NodeState {
+    pub process: Interned<ServerProcess>,
     pub up: bool,
 }
 
-impl Node {
+impl NodeState {
     /// Returns whether the node is a running primary.
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_primary(&self) -> bool {
         self.up && self.process.get().server.primary().is_none()
     }
 }
 
 /// The mutable state of one client.
 #[derive(Clone, Debug)]
-pub(crate) struct Calling {
-    pub client: Kept<Client>,
+pub(crate) struct ClientState {
+    pub client: Interned<Client>,
     pub begun: bool,
     /// Set once the client has been removed from the exploration.
     pub left: bool,
@@ -118,15 +121,15 @@ pub(crate) struct Calling {
 
 /// The remaining number of faults of each kind.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Left {
+pub(crate) struct FaultBudget {
     pub losses: u8,
     pub crashes: u8,
     pub waits: u8,
 }
 
-impl Left {
+impl FaultBudget {
     pub(crate) fn is_spent(self) -> bool {
-        let Left {
+        let FaultBudget {
             losses,
             crashes,
             waits,
@@ -137,55 +140,59 @@ impl Left {
 
 /// One state of the whole system.
 #[derive(Clone)]
-pub(crate) struct State {
+pub(crate) struct SystemState {
     pub(crate) now: Time,
-    pub(crate) nodes: Vec<Node>,
-    pub(crate) callers: Vec<Calling>,
+    pub(crate) nodes: Vec<NodeState>,
+    pub(crate) callers: Vec<ClientState>,
     pub(crate) wires: Vec<Wire>,
     /// The connection attempts that will fail: the time, the client and its slot.
     pub(crate) failing: Vec<(Time, u8, ConnSlot)>,
-    pub(crate) snapshots: Kept<Snapshots>,
+    pub(crate) snapshots: Interned<Snapshots>,
     /// The number of scripted steps taken.
     pub(crate) steps: u8,
-    pub(crate) left: Left,
+    pub(crate) left: FaultBudget,
     /// The time at which the interleaving ends if no further step is taken.
     pub(crate) until: Time,
     /// The time since which there have been several primaries.
     pub(crate) several_since: Option<Time>,
     /// A bit for each acknowledged write.
     pub(crate) acknowledged: u64,
-    pub(crate) broken: Broken,
+    pub(crate) broken: Violations,
     /// The hash of all fields above.
-    print: u64,
+    fingerprint: u64,
     /// The number of steps that led here. It is not part of the state's identity.
     pub(crate) depth: u32,
 }
 
-impl State {
-    pub(crate) fn new(nodes: Vec<Node>, callers: Vec<Calling>, left: Left) -> State {
-        State {
+impl SystemState {
+    pub(crate) fn new(
+        nodes: Vec<NodeState>,
+        callers: Vec<ClientState>,
+        left: FaultBudget,
+    ) -> SystemState {
+        SystemState {
             now: Time::ZERO,
             nodes,
             callers,
             wires: Vec::new(),
             failing: Vec::new(),
-            snapshots: Kept::new(Snapshots::default()),
+            snapshots: Interned::new(Snapshots::default()),
             steps: 0,
             left,
             until: Time::NEVER,
             several_since: None,
             acknowledged: 0,
-            broken: Broken::default(),
-            print: 0,
+            broken: Violations::default(),
+            fingerprint: 0,
             depth: 0,
         }
     }
 
     /// Sorts the connections into canonical order and computes the state's hash.
-    pub(crate) fn seal(&mut self, parts: &mut Parts) {
+    pub(crate) fn seal(&mut self, interned: &mut InternTables) {
         self.wires.retain(|wire| !wire.is_over());
         self.wires.sort_by_key(|wire| (wire.opener, wire.to));
-        let State {
+        let SystemState {
             depth: _,
             now,
             nodes,
@@ -199,16 +206,16 @@ impl State {
             several_since,
             acknowledged,
             broken,
-            print,
+            fingerprint,
         } = self;
         let mut hasher = Xxh3Default::new();
         for node in nodes {
-            let process = node.process.seal(&mut parts.processes);
+            let process = node.process.seal(&mut interned.processes);
             (process, node.up).hash(&mut hasher);
         }
         for caller in callers {
-            let client = caller.client.seal(&mut parts.clients);
-            let Calling {
+            let client = caller.client.seal(&mut interned.clients);
+            let ClientState {
                 client: _,
                 begun,
                 left,
@@ -218,30 +225,30 @@ impl State {
             (client, begun, left, program, next_write).hash(&mut hasher);
         }
         for wire in wires {
-            wire.state.seal(&mut parts.wires).hash(&mut hasher);
+            wire.state.seal(&mut interned.wires).hash(&mut hasher);
         }
-        let snapshots = snapshots.seal(&mut parts.snapshots);
+        let snapshots = snapshots.seal(&mut interned.snapshots);
         (now, failing, snapshots, steps).hash(&mut hasher);
         (left, until, several_since, acknowledged, broken).hash(&mut hasher);
-        *print = hasher.finish();
+        *fingerprint = hasher.finish();
     }
 }
 
-impl Hash for State {
+impl Hash for SystemState {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        state.write_u64(self.print);
+        state.write_u64(self.fingerprint);
     }
 }
 
 /// States are compared by hash alone.
-impl PartialEq for State {
-    fn eq(&self, other: &State) -> bool {
-        self.print == other.print
+impl PartialEq for SystemState {
+    fn eq(&self, other: &SystemState) -> bool {
+        self.fingerprint == other.fingerprint
     }
 }
 
 /// The text that the state browser shows.
-impl fmt::Debug for State {
+impl fmt::Debug for SystemState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "at {}, {:?} left", self.now, self.left)?;
         for (number, node) in self.nodes.iter().enumerate() {
@@ -256,9 +263,9 @@ impl fmt::Debug for State {
         }
         for wire in &self.wires {
             writeln!(f, "{:?} > node {}", wire.opener, wire.to.0)?;
-            for (way, items) in ["sends", "is sent"].iter().zip(&wire.ways) {
+            for (direction, items) in ["sends", "is sent"].iter().zip(&wire.queues) {
                 for item in items {
-                    writeln!(f, "    {way} {:?}", item.what)?;
+                    writeln!(f, "    {direction} {:?}", item.what)?;
                 }
             }
         }

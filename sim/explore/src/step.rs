@@ -2,11 +2,11 @@
 
 use rebound_sim::valkey::NodeId;
 
-use crate::wire::Way;
+use crate::wire::WireDirection;
 
 /// An atomic step.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Step {
+pub(crate) enum SearchStep {
     /// A client starts.
     Begin {
         /// The client's index.
@@ -17,9 +17,9 @@ pub(crate) enum Step {
         program: u32,
     },
     /// The next segment of a connection arrives.
-    Deliver(u8, Way),
+    Deliver(u8, WireDirection),
     /// The next step of the scenario's timeline.
-    Sure,
+    Scripted,
     /// A connection breaks.
     Break(u8),
     /// A process crashes.

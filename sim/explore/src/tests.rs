@@ -10,11 +10,11 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, behaviour_named, load};
 use stateright::{Checker, Model};
 
-use crate::bounds::{Asked, Bounds};
+use crate::bounds::{Bounds, RequestedBounds};
 use crate::model::Exploration;
 use crate::report::ExploreReport;
 use crate::search::{ExploreOptions, explore};
-use crate::setting::Setting;
+use crate::setting::UntimedScenario;
 
 /// After how many states a search is stopped.
 const MOST: u64 = 20_000;
@@ -24,7 +24,7 @@ fn plan(name: &str) -> Arc<Plan> {
     Arc::new(load(&folder.join(name).with_extension("json")).expect("a scenario"))
 }
 
-fn explored(name: &str, behaviour: &str, asked: Asked) -> Result<ExploreReport, Error> {
+fn explored(name: &str, behaviour: &str, asked: RequestedBounds) -> Result<ExploreReport, Error> {
     let options = ExploreOptions {
         plan: plan(name),
         behaviour: behaviour_named(behaviour).expect("a behaviour"),
@@ -37,11 +37,11 @@ fn explored(name: &str, behaviour: &str, asked: Asked) -> Result<ExploreReport, 
     explore(&options, &mut ())
 }
 
-fn of(clients: u8, commands: u8) -> Asked {
-    Asked {
+fn of(clients: u8, commands: u8) -> RequestedBounds {
+    RequestedBounds {
         clients: Some(clients),
         commands: Some(commands),
-        ..Asked::default()
+        ..RequestedBounds::default()
     }
 }
 
@@ -78,7 +78,7 @@ fn issue_821_is_in_some_order_and_its_fix_leaves_none() {
 /// A hand-over whose reply is lost makes two primaries, in every version.
 #[test]
 fn a_broken_connection_makes_two_primaries() {
-    let asked = Asked {
+    let asked = RequestedBounds {
         losses: 1,
         ..of(1, 1)
     };
@@ -125,11 +125,11 @@ fn the_same_is_found_whatever_is_left_out() {
 /// The checks that some order breaks, and how many states there are.
 fn found(name: &str, behaviour: &str, bounds: Bounds, reduced: bool) -> (Vec<&'static str>, usize) {
     let behaviour = behaviour_named(behaviour).expect("a behaviour");
-    let mut setting = Setting::new(&plan(name), behaviour, bounds).expect("explorable");
+    let mut setting = UntimedScenario::new(&plan(name), behaviour, bounds).expect("explorable");
     setting.reduced = reduced;
     let checks: Vec<CheckId> = setting.checks().collect();
     let halt = Arc::default();
-    let all = Exploration::new(setting, &checks, (&halt, 200_000));
+    let all = Exploration::new(setting, &checks, &halt, 200_000);
     let checker = all.checker().spawn_bfs().join();
     assert!(!halt.load(Ordering::Relaxed), "{name}: all of them");
     let mut found: Vec<&str> = checker.discoveries().into_keys().collect();
@@ -161,14 +161,14 @@ fn what_cannot_be_explored_is_told() {
 fn more_than_can_be_told_apart_is_refused() {
     let refused = |change: fn(&mut Workload)| {
         let mut plan = (*plan("clean-failover")).clone();
-        change(&mut plan.groups[0].workload);
+        make_mut(&mut plan.groups[0].workload);
         let bounds = Bounds {
             clients: 8,
             commands: 8,
             ..Bounds::NOTHING
         };
         let behaviour = plan.behaviour;
-        Setting::new(&Arc::new(plan), behaviour, bounds).err()
+        UntimedScenario::new(&Arc::new(plan), behaviour, bounds).err()
     };
     assert_eq!(refused(|_| ()), None, "64 writes");
     let writes = refused(|workload| {

@@ -6,7 +6,7 @@ use rebound_net::Closing;
 use rebound_sim::client;
 use rebound_sim::valkey::{Command, ConnSlot, LinkNo, Message, NodeId, Reply, Tag};
 
-use crate::state::Kept;
+use crate::state::Interned;
 
 /// The end that opened a connection, with its own handle for it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -19,7 +19,7 @@ pub(crate) enum Opener {
 
 /// A direction of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Way {
+pub(crate) enum WireDirection {
     /// From the opener.
     Forward,
     /// To the opener.
@@ -28,7 +28,7 @@ pub(crate) enum Way {
 
 /// A message or a close that is in flight.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Carried {
+pub(crate) enum Payload {
     Message(Message),
     /// The end of the connection.
     End(Closing),
@@ -36,8 +36,8 @@ pub(crate) enum Carried {
 
 /// A queued payload. `joined` is set if it shares a segment with the previous one.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Item {
-    pub what: Carried,
+pub(crate) struct QueuedPayload {
+    pub what: Payload,
     pub joined: bool,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Item {
 pub(crate) struct Wire {
     /// A serial number for traces. It is not part of the state's identity.
     pub number: u32,
-    pub state: Kept<WireState>,
+    pub state: Interned<WireState>,
 }
 
 /// The hashed state of a connection.
@@ -57,7 +57,7 @@ pub(crate) struct WireState {
     /// The handle of the accepting node.
     pub slot: ConnSlot,
     /// The payloads in flight, by direction.
-    pub ways: [Vec<Item>; 2],
+    pub queues: [Vec<QueuedPayload>; 2],
     /// Set while the opener's end and the acceptor's end, respectively, are open.
     pub has: [bool; 2],
     /// Set if the network has broken the connection.
@@ -78,7 +78,7 @@ impl Deref for Wire {
 
 impl DerefMut for Wire {
     fn deref_mut(&mut self) -> &mut WireState {
-        self.state.change()
+        self.state.make_mut()
     }
 }
 
@@ -88,7 +88,7 @@ impl Wire {
             opener,
             to,
             slot,
-            ways: [Vec::new(), Vec::new()],
+            queues: [Vec::new(), Vec::new()],
             has: [true; 2],
             cut: false,
             asked: 0,
@@ -96,26 +96,26 @@ impl Wire {
         };
         Wire {
             number,
-            state: Kept::new(state),
+            state: Interned::new(state),
         }
     }
 }
 
 impl WireState {
-    /// Closes the end that sends in direction `way`, and drops the data addressed to it.
-    pub(crate) fn leave(&mut self, way: Way) {
-        self.has[way as usize] = false;
-        self.ways[1 - way as usize].clear();
+    /// Closes the end that sends in direction `direction`, and drops the data addressed to it.
+    pub(crate) fn leave(&mut self, direction: WireDirection) {
+        self.has[direction as usize] = false;
+        self.queues[1 - direction as usize].clear();
     }
 
     /// Returns the queue of one direction.
-    pub(crate) fn way(&mut self, way: Way) -> &mut Vec<Item> {
-        &mut self.ways[way as usize]
+    pub(crate) fn direction(&mut self, direction: WireDirection) -> &mut Vec<QueuedPayload> {
+        &mut self.queues[direction as usize]
     }
 
     /// Returns whether anything is in flight.
     pub(crate) fn is_busy(&self) -> bool {
-        self.ways.iter().any(|way| !way.is_empty())
+        self.queues.iter().any(|direction| !direction.is_empty())
     }
 
     /// Returns whether both ends are closed.
@@ -125,27 +125,27 @@ impl WireState {
 
     /// Returns whether the next delivery is part of a handshake, which affects only this
     /// connection.
-    pub(crate) fn introduces(&self, way: Way) -> bool {
-        let first = self.ways[way as usize].first().map(|item| item.what);
+    pub(crate) fn is_handshake_next(&self, direction: WireDirection) -> bool {
+        let first = self.queues[direction as usize]
+            .first()
+            .map(|item| item.what);
         match (first, self.opener) {
-            (Some(Carried::Message(Message::Request(request))), _) => {
-                is_introduction(request.command)
-            }
-            (Some(Carried::Message(Message::Reply { reply, .. })), Opener::Node(..)) => {
+            (Some(Payload::Message(Message::Request(request))), _) => is_handshake(request.command),
+            (Some(Payload::Message(Message::Reply { reply, .. })), Opener::Node(..)) => {
                 matches!(reply, Reply::Ok | Reply::Pong)
             }
-            (Some(Carried::Message(Message::Reply { tag, .. })), Opener::Client(..)) => {
+            (Some(Payload::Message(Message::Reply { tag, .. })), Opener::Client(..)) => {
                 tag == GREETING
             }
-            (Some(Carried::Message(_) | Carried::End(_)) | None, _) => false,
+            (Some(Payload::Message(_) | Payload::End(_)) | None, _) => false,
         }
     }
 
     /// Queues a payload, unless it cannot arrive. `first` starts a new segment.
-    pub(crate) fn send(&mut self, way: Way, what: Carried, first: bool) {
-        let there = self.has[1 - way as usize] && !self.cut;
+    pub(crate) fn send(&mut self, direction: WireDirection, what: Payload, first: bool) {
+        let there = self.has[1 - direction as usize] && !self.cut;
         if there {
-            self.way(way).push(Item {
+            self.direction(direction).push(QueuedPayload {
                 what,
                 joined: !first,
             });
@@ -153,8 +153,8 @@ impl WireState {
     }
 
     /// Removes and returns the next segment.
-    pub(crate) fn take(&mut self, way: Way) -> Vec<Carried> {
-        let items = self.way(way);
+    pub(crate) fn take(&mut self, direction: WireDirection) -> Vec<Payload> {
+        let items = self.direction(direction);
         let more = items.iter().skip(1).take_while(|item| item.joined).count();
         items.drain(..1 + more).map(|item| item.what).collect()
     }
@@ -163,7 +163,7 @@ impl WireState {
 /// The tag of a client's handshake command.
 const GREETING: Tag = Tag::own(0);
 
-fn is_introduction(command: Command) -> bool {
+fn is_handshake(command: Command) -> bool {
     matches!(
         command,
         Command::ClientCapa

@@ -4,15 +4,15 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::results::CheckId;
 use serde_json::{Map, Value, json};
 
-use crate::setting::{BEGINS, Sure};
-use crate::step::Step;
-use crate::timed::Timing;
+use crate::setting::{START_TIME, ScriptedStep};
+use crate::step::SearchStep;
+use crate::timed_run::TimedInterleaving;
 use crate::wire::Opener;
 
 /// The latency of a segment that is not delayed on purpose.
 const LATENCY: Duration = Duration::micros(50);
 
-impl Timing<'_> {
+impl TimedInterleaving<'_> {
     /// Returns the scenario with the steps at their times.
     pub(crate) fn scenario(&self, check: CheckId) -> Value {
         let (plan, behaviour) = (&self.setting.plan, self.setting.behaviour);
@@ -26,8 +26,9 @@ impl Timing<'_> {
         let name = format!("{stem}-{}", check.name());
         // The healing phase starts after the last step, so that `stuck-client` counts from there.
         let steps = self.path.steps.iter().zip(&self.times);
-        let last = steps.filter(|(step, _)| !matches!(step, Step::Deliver(..) | Step::Wait));
-        let end = last.map(|(_, at)| *at).max().unwrap_or(BEGINS) + Duration::millis(1);
+        let last =
+            steps.filter(|(step, _)| !matches!(step, SearchStep::Deliver(..) | SearchStep::Wait));
+        let end = last.map(|(_, at)| *at).max().unwrap_or(START_TIME) + Duration::millis(1);
         fields.insert("name".to_owned(), json!(name));
         fields.insert("behaviour".to_owned(), json!(behaviour.name));
         fields.insert("network".to_owned(), json!({"latency": LATENCY}));
@@ -35,9 +36,9 @@ impl Timing<'_> {
         fields.insert("timeline".to_owned(), self.timeline(written));
         let until = end.since(Time::ZERO);
         // The run ends as early as it can, because its clients may bounce forever.
-        let last = self.times.last().copied().unwrap_or(BEGINS);
+        let last = self.times.last().copied().unwrap_or(START_TIME);
         let more = if check == CheckId::StuckClient {
-            self.setting.patience
+            self.setting.stuck_after
         } else {
             Duration::secs(1)
         };
@@ -58,7 +59,7 @@ impl Timing<'_> {
     fn clients(&self, written: &Value) -> Value {
         let mut groups = Vec::new();
         for (step, at) in self.path.steps.iter().zip(&self.times) {
-            let Step::Begin { client, start, .. } = *step else {
+            let SearchStep::Begin { client, start, .. } = *step else {
                 continue;
             };
             let caller = &self.setting.callers[usize::from(client)];
@@ -97,15 +98,19 @@ impl Timing<'_> {
         for (place, (step, at)) in self.path.steps.iter().zip(&self.times).enumerate() {
             let name = |node| self.setting.plan.node_name(node);
             let done = match *step {
-                Step::Sure => match steps.next() {
-                    Some((item, Sure::Operator(..))) => written["timeline"][*item]["do"].clone(),
-                    Some((_, Sure::Crash(node))) => json!({"crash": {"node": name(*node)}}),
-                    Some((_, Sure::Restart(node))) => json!({"restart": {"node": name(*node)}}),
+                SearchStep::Scripted => match steps.next() {
+                    Some((item, ScriptedStep::Operator(..))) => {
+                        written["timeline"][*item]["do"].clone()
+                    }
+                    Some((_, ScriptedStep::Crash(node))) => json!({"crash": {"node": name(*node)}}),
+                    Some((_, ScriptedStep::Restart(node))) => {
+                        json!({"restart": {"node": name(*node)}})
+                    }
                     None => continue,
                 },
-                Step::Crash(node) => json!({"crash": {"node": name(node)}}),
-                Step::Restart(node) => json!({"restart": {"node": name(node)}}),
-                Step::Break(wire) => {
+                SearchStep::Crash(node) => json!({"crash": {"node": name(node)}}),
+                SearchStep::Restart(node) => json!({"restart": {"node": name(node)}}),
+                SearchStep::Break(wire) => {
                     let wire = &self.path.before[place].wires[usize::from(wire)];
                     let from = match wire.opener {
                         Opener::Node(node, _) => name(node).to_owned(),
@@ -115,7 +120,7 @@ impl Timing<'_> {
                     };
                     json!({"reset": {"from": from, "to": name(wire.to)}})
                 }
-                Step::Begin { .. } | Step::Deliver(..) | Step::Wait => continue,
+                SearchStep::Begin { .. } | SearchStep::Deliver(..) | SearchStep::Wait => continue,
             };
             items.push(json!({"at": at.since(Time::ZERO), "do": done}));
         }

@@ -6,22 +6,22 @@ use rebound_sim::client::Input;
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{FailoverState, Message, NodeId, WriteId};
 
-use crate::moment::Moment;
-use crate::setting::WRITES;
-use crate::state::{Calling, Node, State};
-use crate::wire::{Carried, Opener, Way, Wire};
+use crate::setting::MAX_WRITES;
+use crate::state::{ClientState, NodeState, SystemState};
+use crate::transition::Transition;
+use crate::wire::{Opener, Payload, Wire, WireDirection};
 
-impl State {
+impl SystemState {
     /// Returns whether a command or a failover is in progress.
     pub(crate) fn is_unfinished(&self) -> bool {
-        let fails_over = |node: &Node| {
+        let fails_over = |node: &NodeState| {
             node.up && node.process.get().server.failover_state() != FailoverState::NoFailover
         };
         self.has_open_commands() || self.nodes.iter().any(fails_over)
     }
 
     fn has_open_commands(&self) -> bool {
-        let open = |caller: &Calling| !caller.left && caller.client.get().open_commands() > 0;
+        let open = |caller: &ClientState| !caller.left && caller.client.get().open_commands() > 0;
         self.callers.iter().any(open)
     }
 
@@ -38,7 +38,7 @@ impl State {
     }
 }
 
-impl Moment<'_> {
+impl Transition<'_> {
     /// Advances time until a timer has an effect. Returns whether a message was in flight, which
     /// uses up one of the bounded waits.
     pub(crate) fn wait(&mut self) -> bool {
@@ -58,7 +58,7 @@ impl Moment<'_> {
         // Marks all nodes as changed, so that their timestamps are canonicalised against the new
         // time.
         for node in &mut self.state.nodes {
-            node.process.change();
+            node.process.make_mut();
         }
         chosen
     }
@@ -68,12 +68,12 @@ impl Moment<'_> {
         self.state.now = self.state.now.max(at);
         let now = self.state.now;
         for node in 0..self.state.nodes.len() {
-            let Node { process, up } = &self.state.nodes[node];
+            let NodeState { process, up } = &self.state.nodes[node];
             if *up && process.get().server.next_wake() <= now {
                 self.turn(NodeId(node as u16));
             }
         }
-        self.attempts_fail();
+        self.fail_due_connects();
         for client in 0..self.state.callers.len() {
             let caller = &self.state.callers[client];
             if caller.begun && !caller.left && caller.client.get().next_due() <= now {
@@ -87,19 +87,19 @@ impl Moment<'_> {
     }
 
     /// Delivers messages without delay and fires timers, until `end`.
-    pub(crate) fn calmly_until(&mut self, end: Time) {
+    pub(crate) fn run_until(&mut self, end: Time) {
         loop {
             self.settle();
             let wires = &self.state.wires;
-            let carries = |way: Way| {
+            let carries = |direction: WireDirection| {
                 wires
                     .iter()
-                    .position(move |wire| !wire.ways[way as usize].is_empty())
+                    .position(move |wire| !wire.queues[direction as usize].is_empty())
             };
-            if let Some(wire) = carries(Way::Forward) {
-                self.deliver(wire, Way::Forward);
-            } else if let Some(wire) = carries(Way::Backward) {
-                self.deliver(wire, Way::Backward);
+            if let Some(wire) = carries(WireDirection::Forward) {
+                self.deliver(wire, WireDirection::Forward);
+            } else if let Some(wire) = carries(WireDirection::Backward) {
+                self.deliver(wire, WireDirection::Backward);
             } else if self.state.next_timer() <= end {
                 self.timers(self.state.next_timer());
             } else {
@@ -112,28 +112,32 @@ impl Moment<'_> {
     /// Returns a delivery that affects only its receiver and so can happen at once: delaying it is
     /// equivalent to delaying its consequences. This does not hold while a timer or a fault could
     /// still intervene.
-    pub(crate) fn hurried(&self) -> Option<(usize, Way)> {
+    pub(crate) fn commuting_delivery(&self) -> Option<(usize, WireDirection)> {
         if !self.setting.reduced || !self.state.left.is_spent() {
             return None;
         }
         let find = |(place, wire): (usize, &Wire)| {
-            let way = [Way::Forward, Way::Backward]
+            let direction = [WireDirection::Forward, WireDirection::Backward]
                 .into_iter()
-                .find(|way| wire.introduces(*way) || self.is_awaited(wire, *way))?;
-            Some((place, way))
+                .find(|direction| {
+                    wire.is_handshake_next(*direction) || self.is_awaited(wire, *direction)
+                })?;
+            Some((place, direction))
         };
         self.state.wires.iter().enumerate().find_map(find)
     }
 
     /// Returns whether the next delivery is the only reply that a client is waiting for.
-    fn is_awaited(&self, wire: &Wire, way: Way) -> bool {
+    fn is_awaited(&self, wire: &Wire, direction: WireDirection) -> bool {
         match wire.opener {
-            Opener::Client(client, _) if way == Way::Backward => {
-                let first = wire.ways[way as usize].first().map(|item| item.what);
+            Opener::Client(client, _) if direction == WireDirection::Backward => {
+                let first = wire.queues[direction as usize]
+                    .first()
+                    .map(|item| item.what);
                 let own = self.state.wires.iter().filter(|wire| {
                     matches!(wire.opener, Opener::Client(of, _) if of == client && wire.has[0])
                 });
-                matches!(first, Some(Carried::Message(Message::Reply { .. })))
+                matches!(first, Some(Payload::Message(Message::Reply { .. })))
                     && own.map(|wire| u32::from(wire.asked)).sum::<u32>() == 1
             }
             Opener::Client(..) | Opener::Node(..) => false,
@@ -141,8 +145,13 @@ impl Moment<'_> {
     }
 
     /// Records the checks that the state violates.
-    pub(crate) fn judge(&mut self) {
-        let primaries = self.state.nodes.iter().filter(|node| node.leads()).count();
+    pub(crate) fn check_properties(&mut self) {
+        let primaries = self
+            .state
+            .nodes
+            .iter()
+            .filter(|node| node.is_primary())
+            .count();
         let now = self.state.now;
         let since = self.state.several_since.take().unwrap_or(now);
         self.state.several_since = (primaries > 1).then_some(since);
@@ -151,9 +160,9 @@ impl Moment<'_> {
         if self.state.several_since.is_some_and(too_long) {
             self.state.broken.add(CheckId::TwoPrimaries);
         }
-        let on_its_way = self.state.wires.iter().any(|wire| wire.is_busy());
-        let goes_on = self.state.now < self.state.until && self.state.is_unfinished();
-        if on_its_way || goes_on || self.setting.goes_on(self.state) {
+        let in_flight = self.state.wires.iter().any(|wire| wire.is_busy());
+        let has_pending_steps = self.state.now < self.state.until && self.state.is_unfinished();
+        if in_flight || has_pending_steps || self.setting.has_pending_steps(self.state) {
             return;
         }
         if self.state.several_since.is_some() {
@@ -171,11 +180,14 @@ impl Moment<'_> {
     /// there is no primary.
     fn loses_a_write(&self) -> bool {
         let nodes = &self.state.nodes;
-        let has = |node: &Node, write| node.process.get().server.data().has(WriteId(write));
-        let acknowledged = (0..WRITES).filter(|write| self.state.acknowledged >> write & 1 == 1);
-        let any_leads = nodes.iter().any(Node::leads);
+        let has = |node: &NodeState, write| node.process.get().server.data().has(WriteId(write));
+        let acknowledged =
+            (0..MAX_WRITES).filter(|write| self.state.acknowledged >> write & 1 == 1);
+        let any_primary = nodes.iter().any(NodeState::is_primary);
         acknowledged.into_iter().any(|write| {
-            let mut keepers = nodes.iter().filter(|node| !any_leads || node.leads());
+            let mut keepers = nodes
+                .iter()
+                .filter(|node| !any_primary || node.is_primary());
             !keepers.any(|node| has(node, write))
         })
     }

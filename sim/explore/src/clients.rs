@@ -6,14 +6,14 @@ use rebound_sim::client::{CommandOutcome, Context, Effect, Input, Note, Saw};
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{CommandKind, Message, Value};
 
-use crate::moment::Moment;
-use crate::wire::{Opener, Way};
+use crate::transition::Transition;
+use crate::wire::{Opener, WireDirection};
 
 /// The time that a refused connection attempt takes. In reality it is one round trip, but then some
 /// libraries would retry thousands of times before anything else happened.
-const ATTEMPT: Duration = Duration::millis(100);
+const CONNECT_ATTEMPT: Duration = Duration::millis(100);
 
-impl Moment<'_> {
+impl Transition<'_> {
     /// Starts a client at its `start`th address, with this command sequence.
     pub(crate) fn begin(&mut self, client: u8, start: u8, program: u32) {
         let place = usize::from(client);
@@ -21,7 +21,7 @@ impl Moment<'_> {
         caller.begun = true;
         caller.program = program;
         let start = self.setting.callers[place].start[usize::from(start)];
-        caller.client.change().reset(start);
+        caller.client.make_mut().reset(start);
         self.call(client, Input::Start);
     }
 
@@ -34,27 +34,27 @@ impl Moment<'_> {
         }
         let specs = &self.setting.callers[place].specs;
         let kind = caller.program as usize % specs.len();
-        let tools = &mut *self.tools;
+        let scratch = &mut *self.scratch;
         let mut context = Context {
             now: self.state.now,
-            chooser: &mut tools.chooser,
-            workload_stream: tools.stream,
-            policy_stream: tools.stream,
+            chooser: &mut scratch.chooser,
+            workload_stream: scratch.stream,
+            policy_stream: scratch.stream,
             next_write: &mut caller.next_write,
             addresses: &self.setting.plan.addresses,
-            topologies: &tools.payloads.topologies,
-            effects: &mut tools.client_effects,
+            topologies: &scratch.payloads.topologies,
+            effects: &mut scratch.client_effects,
         };
         caller
             .client
-            .change()
+            .make_mut()
             .handle(&specs[kind], input, &mut context);
-        self.begins_to_speak();
-        let mut effects = std::mem::take(&mut self.tools.client_effects);
+        self.start_segments();
+        let mut effects = std::mem::take(&mut self.scratch.client_effects);
         for effect in effects.drain(..) {
             self.client_effect(client, effect);
         }
-        self.tools.client_effects = effects;
+        self.scratch.client_effects = effects;
     }
 
     fn client_effect(&mut self, client: u8, effect: Effect) {
@@ -65,16 +65,17 @@ impl Moment<'_> {
                 let made = (self.setting.plan.addresses.node(address))
                     .is_some_and(|to| self.connect(opener, host, to));
                 if made {
-                    self.news.push_back((client, Input::Connected(slot)));
+                    self.client_inputs
+                        .push_back((client, Input::Connected(slot)));
                 } else {
-                    let fails = self.state.now + ATTEMPT;
+                    let fails = self.state.now + CONNECT_ATTEMPT;
                     self.state.failing.push((fails, client, slot));
                 }
             }
             Effect::Send(slot, request) => {
                 if let Some(wire) = self.opened(Opener::Client(client, slot)) {
                     self.state.wires[wire].asked += 1;
-                    self.send(wire, Way::Forward, Message::Request(request));
+                    self.send(wire, WireDirection::Forward, Message::Request(request));
                 }
             }
             Effect::Close(slot) => {
@@ -82,15 +83,15 @@ impl Moment<'_> {
                     .failing
                     .retain(|(_, of, tried)| (*of, *tried) != (client, slot));
                 if let Some(wire) = self.opened(Opener::Client(client, slot)) {
-                    self.close(wire, Way::Forward);
+                    self.close(wire, WireDirection::Forward);
                 }
             }
             Effect::WakeAt(_) => {}
-            Effect::Note(note) => self.heed(client, note),
+            Effect::Note(note) => self.observe_note(client, note),
         }
     }
 
-    fn heed(&mut self, client: u8, note: Note) {
+    fn observe_note(&mut self, client: u8, note: Note) {
         self.busy = true;
         let checks = &self.setting.plan.checks;
         match note {
@@ -101,7 +102,7 @@ impl Moment<'_> {
             Note::Hop { hops, .. } => {
                 if hops > checks.bounce.max_hops {
                     self.state.broken.add(CheckId::Bounce);
-                    self.leave_alone(client);
+                    self.retire_client(client);
                 }
             }
             Note::Ended {
@@ -136,7 +137,7 @@ impl Moment<'_> {
     }
 
     /// Fails the connection attempts that are due.
-    pub(crate) fn attempts_fail(&mut self) {
+    pub(crate) fn fail_due_connects(&mut self) {
         let now = self.state.now;
         let failing = std::mem::take(&mut self.state.failing);
         let (due, others): (Vec<_>, Vec<_>) = failing.into_iter().partition(|(at, ..)| *at <= now);
@@ -147,15 +148,15 @@ impl Moment<'_> {
     }
 
     /// Removes a client that violated `bounce`, because it would be redirected forever.
-    fn leave_alone(&mut self, client: u8) {
+    fn retire_client(&mut self, client: u8) {
         self.state.callers[usize::from(client)].left = true;
         for wire in &mut self.state.wires {
             if matches!(wire.opener, Opener::Client(of, _) if of == client) {
-                wire.ways.iter_mut().for_each(Vec::clear);
+                wire.queues.iter_mut().for_each(Vec::clear);
                 wire.has[0] = false;
             }
         }
-        self.news.retain(|(of, _)| *of != client);
+        self.client_inputs.retain(|(of, _)| *of != client);
         self.state.failing.retain(|(_, of, _)| *of != client);
     }
 }

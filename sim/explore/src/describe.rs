@@ -9,29 +9,31 @@ use rebound_sim::trace::{Event, Record};
 use rebound_view::{Run, line};
 
 use crate::model::Exploration;
-use crate::setting::{Setting, Sure};
-use crate::state::State;
-use crate::step::Step;
-use crate::wire::{Carried, Opener, Way, Wire};
+use crate::setting::{ScriptedStep, UntimedScenario};
+use crate::state::SystemState;
+use crate::step::SearchStep;
+use crate::wire::{Opener, Payload, Wire, WireDirection};
 
 impl Exploration {
     /// Describes each step in one line, skipping handshake messages.
-    pub(crate) fn in_words(&self, steps: &[Step]) -> Vec<String> {
+    pub(crate) fn describe_steps(&self, steps: &[SearchStep]) -> Vec<String> {
         let mut state = self.first();
         let mut words = Vec::new();
         for step in steps {
             let next = self.after(&state, *step);
-            let introduces = match *step {
-                Step::Deliver(wire, way) => state.wires[usize::from(wire)].introduces(way),
-                Step::Begin { .. }
-                | Step::Sure
-                | Step::Break(_)
-                | Step::Crash(_)
-                | Step::Restart(_)
-                | Step::Wait => false,
+            let is_handshake_next = match *step {
+                SearchStep::Deliver(wire, direction) => {
+                    state.wires[usize::from(wire)].is_handshake_next(direction)
+                }
+                SearchStep::Begin { .. }
+                | SearchStep::Scripted
+                | SearchStep::Break(_)
+                | SearchStep::Crash(_)
+                | SearchStep::Restart(_)
+                | SearchStep::Wait => false,
             };
-            if !introduces {
-                words.push(self.setting().told(&state, *step, next.now));
+            if !is_handshake_next {
+                words.push(self.setting().describe_step(&state, *step, next.now));
             }
             state = next;
         }
@@ -39,27 +41,32 @@ impl Exploration {
     }
 }
 
-impl Setting {
-    pub(crate) fn told(&self, before: &State, step: Step, now: Time) -> String {
+impl UntimedScenario {
+    pub(crate) fn describe_step(
+        &self,
+        before: &SystemState,
+        step: SearchStep,
+        now: Time,
+    ) -> String {
         let node = |node| self.plan.node_name(node);
         let wire = |place: u8| &before.wires[usize::from(place)];
         match step {
-            Step::Begin { client, start, .. } => {
+            SearchStep::Begin { client, start, .. } => {
                 let start = self.callers[usize::from(client)].start[usize::from(start)];
                 let at = &self.plan.addresses.entry(start).host;
                 format!("{} starts at {at}", self.client(client))
             }
-            Step::Deliver(place, way) => self.delivered(wire(place), way, now),
-            Step::Sure => match &self.steps[usize::from(before.steps)].1 {
-                Sure::Operator(at, commands) => {
+            SearchStep::Deliver(place, direction) => self.delivered(wire(place), direction, now),
+            SearchStep::Scripted => match &self.steps[usize::from(before.steps)].1 {
+                ScriptedStep::Operator(at, commands) => {
                     let kinds = commands.iter().map(|command| command.kind().name());
                     let kinds: Vec<&str> = kinds.collect();
                     format!("the operator runs {} on {}", kinds.join(" and "), node(*at))
                 }
-                Sure::Crash(at) => format!("{} crashes", node(*at)),
-                Sure::Restart(at) => format!("{} restarts", node(*at)),
+                ScriptedStep::Crash(at) => format!("{} crashes", node(*at)),
+                ScriptedStep::Restart(at) => format!("{} restarts", node(*at)),
             },
-            Step::Break(place) => {
+            SearchStep::Break(place) => {
                 let wire = wire(place);
                 let lost = if wire.is_busy() {
                     ", losing the data in flight"
@@ -72,9 +79,9 @@ impl Setting {
                     node(wire.to)
                 )
             }
-            Step::Crash(at) => format!("{} crashes", node(at)),
-            Step::Restart(at) => format!("{} restarts", node(at)),
-            Step::Wait => {
+            SearchStep::Crash(at) => format!("{} crashes", node(at)),
+            SearchStep::Restart(at) => format!("{} restarts", node(at)),
+            SearchStep::Wait => {
                 let passed = Duration(now.since(before.now).0 / 1_000_000 * 1_000_000);
                 format!("{passed} pass")
             }
@@ -108,25 +115,28 @@ impl Setting {
         }
     }
 
-    fn delivered(&self, wire: &Wire, way: Way, now: Time) -> String {
+    fn delivered(&self, wire: &Wire, direction: WireDirection, now: Time) -> String {
         let (opener, to) = (self.host(wire.opener), self.plan.node_host(wire.to));
-        let (from, to) = match way {
-            Way::Forward => (opener, to),
-            Way::Backward => (to, opener),
+        let (from, to) = match direction {
+            WireDirection::Forward => (opener, to),
+            WireDirection::Backward => (to, opener),
         };
         let conn = ConnId {
             index: 0,
             generation: 0,
         };
-        let event = match wire.ways[way as usize].first().map(|item| item.what) {
-            Some(Carried::Message(message)) => NetNote::Delivered {
+        let event = match wire.queues[direction as usize]
+            .first()
+            .map(|item| item.what)
+        {
+            Some(Payload::Message(message)) => NetNote::Delivered {
                 conn,
                 from,
                 to,
                 sent_at: now,
                 message,
             },
-            Some(Carried::End(how)) => NetNote::Closed {
+            Some(Payload::End(how)) => NetNote::Closed {
                 conn,
                 from,
                 to,

@@ -13,16 +13,16 @@ pub(crate) const CHECKS: [CheckId; 5] = [
 
 /// The set of checks that a state violates. A violation is permanent.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Broken(u8);
+pub(crate) struct Violations(u8);
 
-impl Broken {
+impl Violations {
     fn bit(check: CheckId) -> u8 {
         let place = CHECKS.iter().position(|other| *other == check);
         place.map_or(0, |place| 1 << place)
     }
 
     pub(crate) fn add(&mut self, check: CheckId) {
-        self.0 |= Broken::bit(check);
+        self.0 |= Violations::bit(check);
     }
 
     /// Returns the set as bits, indexed like [`CHECKS`].
@@ -31,6 +31,6 @@ impl Broken {
     }
 
     pub(crate) fn has(self, check: CheckId) -> bool {
-        self.0 & Broken::bit(check) != 0
+        self.0 & Violations::bit(check) != 0
     }
 }

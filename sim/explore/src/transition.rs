@@ -10,57 +10,57 @@ use rebound_sim::valkey::{
     Request, Server, Start, Tag, Turn,
 };
 
-use crate::setting::{Setting, Sure};
-use crate::state::{Node, Parts, Process, State};
-use crate::step::Step;
-use crate::wire::{Carried, Opener, Way, Wire, WireState};
+use crate::setting::{ScriptedStep, UntimedScenario};
+use crate::state::{InternTables, NodeState, ServerProcess, SystemState};
+use crate::step::SearchStep;
+use crate::wire::{Opener, Payload, Wire, WireDirection, WireState};
 
 /// Scratch space for transitions. It is not part of any state.
-pub(crate) struct Tools {
+pub(crate) struct Scratch {
     pub chooser: Chooser,
     pub stream: StreamId,
     pub payloads: Payloads,
     node_effects: Vec<Effect>,
     pub client_effects: Vec<client::Effect>,
-    parts: Parts,
+    interned: InternTables,
     /// The number of connections opened so far.
     made: u32,
     /// The connection events, while they are being recorded.
-    pub told: Option<Vec<Told>>,
+    pub events: Option<Vec<WireEvent>>,
 }
 
-impl Default for Tools {
-    fn default() -> Tools {
+impl Default for Scratch {
+    fn default() -> Scratch {
         let mut chooser = Chooser::default();
         let stream = chooser.stream("exploration");
         chooser.follow(&Schedule::default(), Unnamed::Calm);
-        Tools {
+        Scratch {
             chooser,
             stream,
             payloads: Payloads::default(),
             node_effects: Vec::new(),
             client_effects: Vec::new(),
-            parts: Parts::default(),
+            interned: InternTables::default(),
             made: 0,
-            told: None,
+            events: None,
         }
     }
 }
 
 /// An event on a connection, which is identified by its number.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum Told {
+pub(crate) enum WireEvent {
     Made(u32, Opener, NodeId),
     /// The flag is set if the payload starts a segment.
-    Sent(u32, Way, Carried, bool),
+    Sent(u32, WireDirection, Payload, bool),
     /// A segment arrived. The payload is its first.
-    Arrived(u32, Way, Carried),
+    Arrived(u32, WireDirection, Payload),
 }
 
 /// A source of randomness that always gives the default.
-struct NoChance;
+struct DefaultChoices;
 
-impl Chance for NoChance {
+impl Chance for DefaultChoices {
     fn below(&mut self, _: &'static str, _: u64, calm: Calm) -> u64 {
         match calm {
             Calm::Always(answer) => answer,
@@ -70,43 +70,43 @@ impl Chance for NoChance {
 }
 
 /// A step in progress.
-pub(crate) struct Moment<'m> {
-    pub setting: &'m Setting,
-    pub tools: &'m mut Tools,
-    pub state: &'m mut State,
+pub(crate) struct Transition<'m> {
+    pub setting: &'m UntimedScenario,
+    pub scratch: &'m mut Scratch,
+    pub state: &'m mut SystemState,
     /// Inputs that clients receive within this step.
-    pub news: VecDeque<(u8, client::Input)>,
+    pub client_inputs: VecDeque<(u8, client::Input)>,
     /// The connections on which the current process has already sent, in this turn.
-    said: Vec<(usize, Way)>,
+    sent_this_turn: Vec<(usize, WireDirection)>,
     /// Set if anything happened besides the passing of time.
     pub busy: bool,
 }
 
-impl<'m> Moment<'m> {
+impl<'m> Transition<'m> {
     pub(crate) fn new(
-        setting: &'m Setting,
-        tools: &'m mut Tools,
-        state: &'m mut State,
-    ) -> Moment<'m> {
-        Moment {
+        setting: &'m UntimedScenario,
+        scratch: &'m mut Scratch,
+        state: &'m mut SystemState,
+    ) -> Transition<'m> {
+        Transition {
             setting,
-            tools,
+            scratch,
             state,
-            news: VecDeque::new(),
-            said: Vec::new(),
+            client_inputs: VecDeque::new(),
+            sent_this_turn: Vec::new(),
             busy: false,
         }
     }
 
     /// Takes a step, with all its immediate consequences.
-    pub(crate) fn take(&mut self, step: Step) {
+    pub(crate) fn take(&mut self, step: SearchStep) {
         let chosen = match step {
-            Step::Deliver(wire, way) => {
-                self.deliver(usize::from(wire), way);
+            SearchStep::Deliver(wire, direction) => {
+                self.deliver(usize::from(wire), direction);
                 false
             }
-            Step::Wait => self.wait(),
-            Step::Begin {
+            SearchStep::Wait => self.wait(),
+            SearchStep::Begin {
                 client,
                 start,
                 program,
@@ -114,62 +114,62 @@ impl<'m> Moment<'m> {
                 self.begin(client, start, program);
                 true
             }
-            Step::Sure => {
+            SearchStep::Scripted => {
                 let (_, step) = self.setting.steps[usize::from(self.state.steps)].clone();
                 self.state.steps += 1;
-                self.sure(step);
+                self.run_scripted(step);
                 true
             }
-            Step::Break(wire) => {
+            SearchStep::Break(wire) => {
                 self.state.left.losses -= 1;
-                self.tear(usize::from(wire));
+                self.break_wire(usize::from(wire));
                 true
             }
-            Step::Crash(node) => {
+            SearchStep::Crash(node) => {
                 self.state.left.crashes -= 1;
-                self.die(node, Closing::Reset);
+                self.kill(node, Closing::Reset);
                 true
             }
-            Step::Restart(node) => {
+            SearchStep::Restart(node) => {
                 self.restart(node);
                 true
             }
         };
         self.settle();
         if chosen {
-            self.state.until = self.state.now + self.setting.patience;
+            self.state.until = self.state.now + self.setting.stuck_after;
         }
-        self.judge();
-        self.forget();
-        self.state.seal(&mut self.tools.parts);
+        self.check_properties();
+        self.canonicalise();
+        self.state.seal(&mut self.scratch.interned);
     }
 
     /// Canonicalises the changed processes, so that equivalent states have equal hashes.
-    fn forget(&mut self) {
+    fn canonicalise(&mut self) {
         let now = self.state.now;
         for node in &mut self.state.nodes {
-            if let Some(Process { server, config }) = node.process.changed() {
+            if let Some(ServerProcess { server, config }) = node.process.if_changed() {
                 server.forget_the_past(now, config);
             }
         }
         for (caller, own) in self.state.callers.iter_mut().zip(&self.setting.callers) {
-            if let Some(client) = caller.client.changed() {
+            if let Some(client) = caller.client.if_changed() {
                 client.forget_the_past(&own.specs[0]);
             }
         }
     }
 
-    fn sure(&mut self, step: Sure) {
+    fn run_scripted(&mut self, step: ScriptedStep) {
         match step {
-            Sure::Operator(node, commands) => {
+            ScriptedStep::Operator(node, commands) => {
                 for (order, command) in commands.into_iter().enumerate() {
                     if self.state.nodes[usize::from(node.0)].up {
                         self.server(node).operator(Tag::own(order as u32), command);
                     }
                 }
             }
-            Sure::Crash(node) => self.die(node, Closing::Reset),
-            Sure::Restart(node) => self.restart(node),
+            ScriptedStep::Crash(node) => self.kill(node, Closing::Reset),
+            ScriptedStep::Restart(node) => self.restart(node),
         }
     }
 
@@ -177,12 +177,12 @@ impl<'m> Moment<'m> {
     /// with all other steps.
     pub(crate) fn settle(&mut self) {
         loop {
-            if let Some((client, input)) = self.news.pop_front() {
+            if let Some((client, input)) = self.client_inputs.pop_front() {
                 self.call(client, input);
             } else if let Some(node) = self.ready() {
                 self.turn(node);
-            } else if let Some((wire, way)) = self.hurried() {
-                self.deliver(wire, way);
+            } else if let Some((wire, direction)) = self.commuting_delivery() {
+                self.deliver(wire, direction);
             } else {
                 return;
             }
@@ -191,7 +191,7 @@ impl<'m> Moment<'m> {
 
     /// Returns a server that has unprocessed input.
     pub(crate) fn ready(&self) -> Option<NodeId> {
-        let ready = |node: &Node| node.up && node.process.get().server.has_input();
+        let ready = |node: &NodeState| node.up && node.process.get().server.has_input();
         let place = self.state.nodes.iter().position(ready)?;
         Some(NodeId(place as u16))
     }
@@ -199,7 +199,7 @@ impl<'m> Moment<'m> {
     pub(crate) fn server(&mut self, node: NodeId) -> &mut Server {
         &mut self.state.nodes[usize::from(node.0)]
             .process
-            .change()
+            .make_mut()
             .server
     }
 
@@ -212,43 +212,44 @@ impl<'m> Moment<'m> {
     }
 
     fn with_turn(&mut self, node: NodeId, act: impl FnOnce(&mut Server, &mut Turn<'_>)) {
-        let Process { server, config } = self.state.nodes[usize::from(node.0)].process.change();
-        let tools = &mut *self.tools;
-        let mut chance = NoChance;
-        let mut turn = tools.payloads.turn(
+        let ServerProcess { server, config } =
+            self.state.nodes[usize::from(node.0)].process.make_mut();
+        let scratch = &mut *self.scratch;
+        let mut chance = DefaultChoices;
+        let mut turn = scratch.payloads.turn(
             self.state.now,
             config,
             self.setting.behaviours[usize::from(node.0)],
             &self.setting.plan.addresses,
             &mut chance,
-            &mut tools.node_effects,
+            &mut scratch.node_effects,
         );
         turn.pops_until = self.state.until;
         // A snapshot in transit is part of the state that the search branches on.
-        turn.snapshots = self.state.snapshots.change();
+        turn.snapshots = self.state.snapshots.make_mut();
         act(server, &mut turn);
     }
 
     /// Applies a server's effects.
     fn effects(&mut self, node: NodeId) {
-        self.begins_to_speak();
-        let mut effects = std::mem::take(&mut self.tools.node_effects);
+        self.start_segments();
+        let mut effects = std::mem::take(&mut self.scratch.node_effects);
         for effect in effects.drain(..) {
             self.effect(node, effect);
         }
-        self.tools.node_effects = effects;
+        self.scratch.node_effects = effects;
     }
 
     fn effect(&mut self, node: NodeId, effect: Effect) {
         match effect {
             Effect::Send(slot, message) => {
                 if let Some(wire) = self.accepted(node, slot) {
-                    self.send(wire, Way::Backward, message);
+                    self.send(wire, WireDirection::Backward, message);
                 }
             }
             Effect::Close(slot) => {
                 if let Some(wire) = self.accepted(node, slot) {
-                    self.close(wire, Way::Backward);
+                    self.close(wire, WireDirection::Backward);
                 }
             }
             Effect::Dial(link, to) => {
@@ -265,18 +266,18 @@ impl<'m> Moment<'m> {
             }
             Effect::LinkSend(link, message) => {
                 if let Some(wire) = self.opened(Opener::Node(node, link))
-                    && !self.says_again(wire, message)
+                    && !self.absorb_repeated_ack(wire, message)
                 {
-                    self.send(wire, Way::Forward, message);
+                    self.send(wire, WireDirection::Forward, message);
                 }
             }
             Effect::LinkClose(link) => {
                 if let Some(wire) = self.opened(Opener::Node(node, link)) {
-                    self.close(wire, Way::Forward);
+                    self.close(wire, WireDirection::Forward);
                 }
             }
-            Effect::Panic => self.die(node, Closing::Reset),
-            Effect::Exit => self.die(node, Closing::Fin),
+            Effect::Panic => self.kill(node, Closing::Reset),
+            Effect::Exit => self.kill(node, Closing::Fin),
             Effect::Note(_) => {}
             Effect::BusDial(_) | Effect::BusSend(..) | Effect::BusClose(..) => {
                 unreachable!("standalone servers have no bus")
@@ -287,7 +288,7 @@ impl<'m> Moment<'m> {
     /// Returns whether `message` repeats the previous `REPLCONF ACK`, which is then not queued. On
     /// an idle connection it is delivered at once, as a sign of life. Otherwise the next one serves
     /// that purpose.
-    fn says_again(&mut self, wire: usize, message: Message) -> bool {
+    fn absorb_repeated_ack(&mut self, wire: usize, message: Message) -> bool {
         let Message::Request(Request {
             command: Command::ReplConfAck(offset),
             ..
@@ -301,7 +302,7 @@ impl<'m> Moment<'m> {
             return false;
         }
         let (to, slot) = (wire.to, wire.slot);
-        if wire.ways[0].is_empty()
+        if wire.queues[0].is_empty()
             && wire.has[1]
             && !wire.cut
             && let Message::Request(request) = message
@@ -322,48 +323,48 @@ impl<'m> Moment<'m> {
     }
 
     /// Queues a message. Messages that one turn sends in one direction share a segment.
-    pub(crate) fn send(&mut self, wire: usize, way: Way, message: Message) {
+    pub(crate) fn send(&mut self, wire: usize, direction: WireDirection, message: Message) {
         self.busy = true;
-        let first = !self.said.contains(&(wire, way));
+        let first = !self.sent_this_turn.contains(&(wire, direction));
         if first {
-            self.said.push((wire, way));
+            self.sent_this_turn.push((wire, direction));
         }
-        self.put(wire, way, Carried::Message(message), first);
+        self.put(wire, direction, Payload::Message(message), first);
     }
 
-    fn put(&mut self, wire: usize, way: Way, what: Carried, first: bool) {
+    fn put(&mut self, wire: usize, direction: WireDirection, what: Payload, first: bool) {
         let wire = &mut self.state.wires[wire];
-        wire.send(way, what, first);
+        wire.send(direction, what, first);
         let number = wire.number;
-        self.tell(Told::Sent(number, way, what, first));
+        self.record_event(WireEvent::Sent(number, direction, what, first));
     }
 
     /// Breaks a connection. Its data in flight is lost, and each end sees the reset in a step of
     /// its own.
-    fn tear(&mut self, wire: usize) {
-        for way in [Way::Forward, Way::Backward] {
-            self.state.wires[wire].way(way).clear();
-            self.put(wire, way, Carried::End(Closing::Reset), true);
+    fn break_wire(&mut self, wire: usize) {
+        for direction in [WireDirection::Forward, WireDirection::Backward] {
+            self.state.wires[wire].direction(direction).clear();
+            self.put(wire, direction, Payload::End(Closing::Reset), true);
         }
         self.state.wires[wire].cut = true;
     }
 
-    /// Closes the end that sends in direction `way`.
-    pub(crate) fn close(&mut self, wire: usize, way: Way) {
+    /// Closes the end that sends in direction `direction`.
+    pub(crate) fn close(&mut self, wire: usize, direction: WireDirection) {
         self.busy = true;
-        self.put(wire, way, Carried::End(Closing::Fin), true);
-        self.state.wires[wire].leave(way);
+        self.put(wire, direction, Payload::End(Closing::Fin), true);
+        self.state.wires[wire].leave(direction);
     }
 
-    fn tell(&mut self, what: Told) {
-        if let Some(told) = &mut self.tools.told {
-            told.push(what);
+    fn record_event(&mut self, what: WireEvent) {
+        if let Some(events) = &mut self.scratch.events {
+            events.push(what);
         }
     }
 
     /// Makes the next message on each connection start a new segment.
-    pub(crate) fn begins_to_speak(&mut self) {
-        self.said.clear();
+    pub(crate) fn start_segments(&mut self) {
+        self.sent_this_turn.clear();
     }
 
     /// Opens a connection instantly. Returns `false` if it is refused.
@@ -373,80 +374,83 @@ impl<'m> Moment<'m> {
         if !node.up {
             return false;
         }
-        let Process { server, config } = node.process.change();
+        let ServerProcess { server, config } = node.process.make_mut();
         let Some(slot) = server.accept(host, config) else {
             return false;
         };
-        self.tools.made += 1;
-        let number = self.tools.made;
+        self.scratch.made += 1;
+        let number = self.scratch.made;
         self.state.wires.push(Wire::new(opener, to, slot, number));
-        self.tell(Told::Made(number, opener, to));
+        self.record_event(WireEvent::Made(number, opener, to));
         true
     }
 
     /// Delivers the next segment in one direction.
-    pub(crate) fn deliver(&mut self, wire: usize, way: Way) {
-        let carried = self.state.wires[wire].take(way);
+    pub(crate) fn deliver(&mut self, wire: usize, direction: WireDirection) {
+        let carried = self.state.wires[wire].take(direction);
         let Wire { number, ref state } = self.state.wires[wire];
         let WireState {
             opener, to, slot, ..
         } = *state.get();
-        self.tell(Told::Arrived(number, way, carried[0]));
+        self.record_event(WireEvent::Arrived(number, direction, carried[0]));
         for what in carried {
-            if let Carried::End(_) = what {
-                self.state.wires[wire].has[1 - way as usize] = false;
+            if let Payload::End(_) = what {
+                self.state.wires[wire].has[1 - direction as usize] = false;
             }
-            match (way, opener) {
-                (Way::Forward, _) => {
+            match (direction, opener) {
+                (WireDirection::Forward, _) => {
                     let input = match what {
-                        Carried::Message(Message::Request(request)) => {
+                        Payload::Message(Message::Request(request)) => {
                             Input::Request(slot, request)
                         }
-                        Carried::Message(_) => continue,
-                        Carried::End(how) => Input::Closed(slot, how),
+                        Payload::Message(_) => continue,
+                        Payload::End(how) => Input::Closed(slot, how),
                     };
                     self.server(to).deliver(input);
                 }
-                (Way::Backward, Opener::Node(node, link)) => {
+                (WireDirection::Backward, Opener::Node(node, link)) => {
                     let input = match what {
-                        Carried::Message(message) => Input::LinkMessage(link, message),
-                        Carried::End(_) => Input::LinkClosed(link),
+                        Payload::Message(message) => Input::LinkMessage(link, message),
+                        Payload::End(_) => Input::LinkClosed(link),
                     };
                     self.server(node).deliver(input);
                 }
-                (Way::Backward, Opener::Client(client, slot)) => {
+                (WireDirection::Backward, Opener::Client(client, slot)) => {
                     let input = match what {
-                        Carried::Message(Message::Reply { tag, reply }) => {
+                        Payload::Message(Message::Reply { tag, reply }) => {
                             let wire = &mut self.state.wires[wire];
                             wire.asked = wire.asked.saturating_sub(1);
                             client::Input::Reply(slot, tag, reply)
                         }
-                        Carried::Message(_) => continue,
-                        Carried::End(how) => client::Input::Closed(slot, how),
+                        Payload::Message(_) => continue,
+                        Payload::End(how) => client::Input::Closed(slot, how),
                     };
-                    self.news.push_back((client, input));
+                    self.client_inputs.push_back((client, input));
                 }
             }
         }
     }
 
     /// Ends a process and closes its connections.
-    fn die(&mut self, node: NodeId, how: Closing) {
+    fn kill(&mut self, node: NodeId, how: Closing) {
         self.busy = true;
         let place = usize::from(node.0);
         if !std::mem::replace(&mut self.state.nodes[place].up, false) {
             return;
         }
-        let Process { server, config } = self.state.nodes[place].process.change();
+        let ServerProcess { server, config } = self.state.nodes[place].process.make_mut();
         server.crash(config);
         for place in 0..self.state.wires.len() {
             let wire = &self.state.wires[place];
             let opened = matches!(wire.opener, Opener::Node(opener, _) if opener == node);
-            let ends = [(Way::Forward, opened), (Way::Backward, wire.to == node)];
-            for (way, own) in ends {
-                if own && self.state.wires[place].has[way as usize] {
-                    self.put(place, way, Carried::End(how), true);
-                    self.state.wires[place].leave(way);
+            let ends = [
+                (WireDirection::Forward, opened),
+                (WireDirection::Backward, wire.to == node),
+            ];
+            for (direction, own) in ends {
+                if own && self.state.wires[place].has[direction as usize] {
+                    self.put(place, direction, Payload::End(how), true);
+                    self.state.wires[place].leave(direction);
                 }
             }
         }
@@ -481,15 +485,15 @@ impl<'m> Moment<'m> {
                 in_turn: true,
             };
             self.boot(node, start);
-            let effects = std::mem::take(&mut self.tools.node_effects);
+            let effects = std::mem::take(&mut self.scratch.node_effects);
             wanted.extend(effects.into_iter().map(|effect| (node, effect)));
         }
         // Effects are applied only now, so that every primary is up when its replicas dial.
         for (node, effect) in wanted {
             self.effect(node, effect);
         }
-        self.calmly_until(begins);
-        self.state.until = begins + self.setting.patience;
-        self.state.seal(&mut self.tools.parts);
+        self.run_until(begins);
+        self.state.until = begins + self.setting.stuck_after;
+        self.state.seal(&mut self.scratch.interned);
     }
 }

@@ -18,11 +18,11 @@ use rebound_sim::valkey::Message;
 use serde_json::Value;
 
 use crate::model::Exploration;
-use crate::moment::Told;
-use crate::setting::{BEGINS, Setting};
-use crate::state::State;
-use crate::step::Step;
-use crate::wire::{Carried, Opener, Way};
+use crate::setting::{START_TIME, UntimedScenario};
+use crate::state::SystemState;
+use crate::step::SearchStep;
+use crate::transition::WireEvent;
+use crate::wire::{Opener, Payload, WireDirection};
 
 /// The intervals between consecutive steps to try, in turn.
 const GAPS: [Duration; 3] = [
@@ -32,39 +32,39 @@ const GAPS: [Duration; 3] = [
 ];
 
 /// The event limit for the probe runs that find out when a segment is sent.
-const SOME: u64 = 20_000;
+const PROBE_EVENTS: u64 = 20_000;
 /// The event limit for the confirming run.
-const MOST: u64 = 1_000_000;
+const MAX_EVENTS: u64 = 1_000_000;
 
 /// The time after the last step at which undelivered segments arrive.
-const LATER: Duration = Duration::millis(300);
+const LATE_ARRIVAL: Duration = Duration::millis(300);
 
 /// An interleaving, with the connection events of each step and of the start-up.
-pub(crate) struct Path {
-    pub steps: Vec<Step>,
+pub(crate) struct Interleaving {
+    pub steps: Vec<SearchStep>,
     /// The exploration's time after each step.
     now: Vec<Time>,
-    told: Vec<Vec<Told>>,
-    first: Vec<Told>,
+    events: Vec<Vec<WireEvent>>,
+    first: Vec<WireEvent>,
     /// The state before each step.
-    pub before: Vec<State>,
+    pub before: Vec<SystemState>,
     /// The clients, in the order in which they start.
     begun: Vec<u8>,
 }
 
 /// Returns a seed-independent scenario whose run takes `steps` and violates `check`, if one is
 /// found.
-pub(crate) fn confirmed(
+pub(crate) fn confirm(
     exploration: &Exploration,
-    steps: &[Step],
+    steps: &[SearchStep],
     check: CheckId,
 ) -> Option<Value> {
     let path = exploration.path(steps);
     GAPS.iter().find_map(|gap| {
-        let timing = Timing::new(exploration.setting(), &path, *gap);
+        let timing = TimedInterleaving::new(exploration.setting(), &path, *gap);
         let mut scenario = timing.scenario(check);
         let choices = timing.choices(&scenario)?;
-        let (report, _) = follow(&mut runner(&scenario, MOST)?, &choices)?;
+        let (report, _) = follow(&mut runner(&scenario, MAX_EVENTS)?, &choices)?;
         scenario["choices"] = serde_json::to_value(&choices).ok()?;
         let shown = report.found().any(|found| found == check.name());
         shown.then_some(scenario)
@@ -73,12 +73,12 @@ pub(crate) fn confirmed(
 
 /// A sink that records the connections and messages of a run.
 #[derive(Default)]
-struct Log {
+struct SendLog {
     dialled: Vec<(HostId, HostId, ConnId)>,
     sent: Vec<Sending>,
 }
 
-impl Sink for Log {
+impl Sink for SendLog {
     fn wants(&self) -> Wants {
         Wants::Sendings
     }
@@ -103,8 +103,8 @@ fn runner(scenario: &Value, events: u64) -> Option<Runner> {
 }
 
 /// Runs with `choices`. Returns `None` if the model panics.
-fn follow(runner: &mut Runner, choices: &Schedule) -> Option<(RunReport, Log)> {
-    let mut log = Log::default();
+fn follow(runner: &mut Runner, choices: &Schedule) -> Option<(RunReport, SendLog)> {
+    let mut log = SendLog::default();
     let report = catch_panic(|| runner.follow(0, choices, &mut log)).ok()?;
     Some((report, log))
 }
@@ -124,19 +124,19 @@ fn kind(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64)
     }
 }
 
-fn is_alike(one: Carried, other: Carried) -> bool {
+fn is_alike(one: Payload, other: Payload) -> bool {
     match (one, other) {
-        (Carried::Message(one), Carried::Message(other)) => kind(one) == kind(other),
-        (Carried::End(_), Carried::End(_)) => true,
-        (Carried::Message(_), Carried::End(_)) | (Carried::End(_), Carried::Message(_)) => false,
+        (Payload::Message(one), Payload::Message(other)) => kind(one) == kind(other),
+        (Payload::End(_), Payload::End(_)) => true,
+        (Payload::Message(_), Payload::End(_)) | (Payload::End(_), Payload::Message(_)) => false,
     }
 }
 
 /// A segment that must arrive at the time `at`.
-struct Arrival {
+struct PlannedArrival {
     wire: u32,
-    way: Way,
-    what: Carried,
+    direction: WireDirection,
+    what: Payload,
     /// The number of earlier payloads with the same key.
     number: usize,
     /// The approximate time of sending.
@@ -144,17 +144,21 @@ struct Arrival {
     at: Time,
 }
 
-pub(crate) struct Timing<'t> {
-    pub setting: &'t Setting,
-    pub path: &'t Path,
+pub(crate) struct TimedInterleaving<'t> {
+    pub setting: &'t UntimedScenario,
+    pub path: &'t Interleaving,
     pub times: Vec<Time>,
     /// The group name of each client that starts.
     pub names: Vec<Option<String>>,
 }
 
-impl<'t> Timing<'t> {
-    fn new(setting: &'t Setting, path: &'t Path, gap: Duration) -> Timing<'t> {
-        let mut last = BEGINS;
+impl<'t> TimedInterleaving<'t> {
+    fn new(
+        setting: &'t UntimedScenario,
+        path: &'t Interleaving,
+        gap: Duration,
+    ) -> TimedInterleaving<'t> {
+        let mut last = START_TIME;
         let times = path.now.iter().map(|now| {
             last = (last + gap).max(*now);
             last
@@ -162,7 +166,7 @@ impl<'t> Timing<'t> {
         let times = times.collect();
         let mut names = vec![None; setting.callers.len()];
         for step in &path.steps {
-            if let Step::Begin { client, .. } = *step {
+            if let SearchStep::Begin { client, .. } = *step {
                 let client = usize::from(client);
                 let group = setting.callers[client].group;
                 let name = &setting.plan.groups[group].name;
@@ -176,7 +180,7 @@ impl<'t> Timing<'t> {
                 });
             }
         }
-        Timing {
+        TimedInterleaving {
             setting,
             path,
             times,
@@ -186,7 +190,7 @@ impl<'t> Timing<'t> {
 
     /// Returns the delays that make each segment arrive on time.
     fn choices(&self, scenario: &Value) -> Option<Schedule> {
-        let mut runner = runner(scenario, SOME)?;
+        let mut runner = runner(scenario, PROBE_EVENTS)?;
         let mut schedule = self.kinds();
         for arrival in self.arrivals() {
             let (_, log) = follow(&mut runner, &schedule)?;
@@ -202,7 +206,7 @@ impl<'t> Timing<'t> {
     fn kinds(&self) -> Schedule {
         let mut choices = BTreeMap::new();
         for step in &self.path.steps {
-            let Step::Begin {
+            let SearchStep::Begin {
                 client,
                 mut program,
                 ..
@@ -229,36 +233,46 @@ impl<'t> Timing<'t> {
 
     /// Returns the segments that steps deliver, and the undelivered ones, which arrive after the
     /// end.
-    fn arrivals(&self) -> Vec<Arrival> {
+    fn arrivals(&self) -> Vec<PlannedArrival> {
         // The segments in flight, by connection and direction.
-        let mut on_its_way: BTreeMap<(u32, Way), VecDeque<Arrival>> = BTreeMap::new();
-        let mut sent: Vec<(u32, Way, Carried)> = Vec::new();
+        let mut in_flight: BTreeMap<(u32, WireDirection), VecDeque<PlannedArrival>> =
+            BTreeMap::new();
+        let mut sent: Vec<(u32, WireDirection, Payload)> = Vec::new();
         let mut arrivals = Vec::new();
-        let end = self.times.last().map_or(BEGINS, |last| *last) + LATER;
-        let first = self.path.first.iter().map(|told| (Time::ZERO, false, told));
-        let steps = self.path.steps.iter().zip(&self.times).zip(&self.path.told);
-        let steps = steps.flat_map(|((step, at), told)| {
-            let delivers = matches!(step, Step::Deliver(..));
+        let end = self.times.last().map_or(START_TIME, |last| *last) + LATE_ARRIVAL;
+        let first = self
+            .path
+            .first
+            .iter()
+            .map(|events| (Time::ZERO, false, events));
+        let steps = self
+            .path
+            .steps
+            .iter()
+            .zip(&self.times)
+            .zip(&self.path.events);
+        let steps = steps.flat_map(|((step, at), events)| {
+            let delivers = matches!(step, SearchStep::Deliver(..));
             // Further arrivals within the same step need no delay of their own.
-            let told = told.iter().enumerate();
-            told.map(move |(place, told)| (*at, delivers && place == 0, told))
+            let events = events.iter().enumerate();
+            events.map(move |(place, events)| (*at, delivers && place == 0, events))
         });
-        for (at, is_step, told) in first.chain(steps) {
-            match *told {
-                Told::Made(..) => {}
-                Told::Sent(wire, way, what, first) => {
-                    let alike = |other: &&(u32, Way, Carried)| {
-                        (other.0, other.1) == (wire, way) && is_alike(other.2, what)
+        for (at, is_step, events) in first.chain(steps) {
+            match *events {
+                WireEvent::Made(..) => {}
+                WireEvent::Sent(wire, direction, what, first) => {
+                    let alike = |other: &&(u32, WireDirection, Payload)| {
+                        (other.0, other.1) == (wire, direction) && is_alike(other.2, what)
                     };
                     let number = sent.iter().filter(alike).count();
-                    sent.push((wire, way, what));
+                    sent.push((wire, direction, what));
                     if first {
-                        on_its_way
-                            .entry((wire, way))
+                        in_flight
+                            .entry((wire, direction))
                             .or_default()
-                            .push_back(Arrival {
+                            .push_back(PlannedArrival {
                                 wire,
-                                way,
+                                direction,
                                 what,
                                 number,
                                 sent: at,
@@ -266,13 +280,13 @@ impl<'t> Timing<'t> {
                             });
                     }
                 }
-                Told::Arrived(wire, way, what) => {
-                    let segments = on_its_way.entry((wire, way)).or_default();
+                WireEvent::Arrived(wire, direction, what) => {
+                    let segments = in_flight.entry((wire, direction)).or_default();
                     // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
                         let arrived = segment.what == what;
                         if arrived && is_step {
-                            arrivals.push(Arrival { at, ..segment });
+                            arrivals.push(PlannedArrival { at, ..segment });
                         } else if !arrived {
                             arrivals.push(segment);
                         }
@@ -283,7 +297,7 @@ impl<'t> Timing<'t> {
                 }
             }
         }
-        arrivals.extend(on_its_way.into_values().flatten());
+        arrivals.extend(in_flight.into_values().flatten());
         arrivals.sort_by_key(|arrival| arrival.sent);
         arrivals
     }
@@ -294,15 +308,15 @@ impl<'t> Timing<'t> {
     }
 
     /// Returns the name of the delay choice for a segment, and its time of sending.
-    fn segment(&self, arrival: &Arrival, log: &Log) -> Option<(ChoiceName, Time)> {
-        let told = self
+    fn segment(&self, arrival: &PlannedArrival, log: &SendLog) -> Option<(ChoiceName, Time)> {
+        let events = self
             .path
             .first
             .iter()
-            .chain(self.path.told.iter().flatten());
-        let made = told.filter_map(|told| match told {
-            Told::Made(number, opener, to) => Some((*number, self.host(*opener), *to)),
-            Told::Sent(..) | Told::Arrived(..) => None,
+            .chain(self.path.events.iter().flatten());
+        let made = events.filter_map(|events| match events {
+            WireEvent::Made(number, opener, to) => Some((*number, self.host(*opener), *to)),
+            WireEvent::Sent(..) | WireEvent::Arrived(..) => None,
         });
         let made: Vec<_> = made.collect();
         let (_, opener, to) = *made.iter().find(|(number, ..)| *number == arrival.wire)?;
@@ -318,9 +332,9 @@ impl<'t> Timing<'t> {
             .iter()
             .filter(|(from, other, _)| *from == opener && *other == to_host);
         let (_, _, conn) = *dialled.clone().nth(part)?;
-        let sender = match arrival.way {
-            Way::Forward => opener,
-            Way::Backward => to_host,
+        let sender = match arrival.direction {
+            WireDirection::Forward => opener,
+            WireDirection::Backward => to_host,
         };
         let sent = log
             .sent
@@ -329,19 +343,19 @@ impl<'t> Timing<'t> {
         let mut instants: Vec<Time> = sent.clone().map(|sent| sent.at).collect();
         instants.dedup();
         let at = match arrival.what {
-            Carried::Message(message) => {
+            Payload::Message(message) => {
                 let mut alike = sent.filter(|sent| kind(sent.message) == kind(message));
                 alike.nth(arrival.number)?.at
             }
-            Carried::End(_) => {
+            Payload::End(_) => {
                 instants.push(arrival.sent);
                 arrival.sent
             }
         };
         let number = instants.iter().position(|instant| *instant == at)? as u32 + 2;
-        let what = match arrival.way {
-            Way::Forward => "forward-delay",
-            Way::Backward => "backward-delay",
+        let what = match arrival.direction {
+            WireDirection::Forward => "forward-delay",
+            WireDirection::Backward => "backward-delay",
         };
         let name = ChoiceName {
             subject: format!(
@@ -379,23 +393,23 @@ impl<'t> Timing<'t> {
 
 impl Exploration {
     /// Replays `steps` and records their connection events.
-    fn path(&self, steps: &[Step]) -> Path {
-        let (mut state, first) = self.telling(|| self.first());
-        let mut path = Path {
+    fn path(&self, steps: &[SearchStep]) -> Interleaving {
+        let (mut state, first) = self.recording(|| self.first());
+        let mut path = Interleaving {
             steps: steps.to_vec(),
             now: Vec::new(),
-            told: Vec::new(),
+            events: Vec::new(),
             first,
             before: vec![state.clone()],
             begun: Vec::new(),
         };
         for step in steps {
-            let (next, told) = self.telling(|| self.after(&state, *step));
-            if let Step::Begin { client, .. } = *step {
+            let (next, events) = self.recording(|| self.after(&state, *step));
+            if let SearchStep::Begin { client, .. } = *step {
                 path.begun.push(client);
             }
             path.now.push(next.now);
-            path.told.push(told);
+            path.events.push(events);
             path.before.push(next.clone());
             state = next;
         }
