@@ -1,5 +1,5 @@
-//! How fast many runs are, in one thread: a sweep, and the search for a smaller run. Compare ratios
-//! within one sitting; machines are noisy.
+//! Single-threaded benchmarks of a sweep and of shrinking. Compare only ratios from one session on
+//! one machine.
 
 use std::hint::black_box;
 use std::path::Path;
@@ -16,7 +16,7 @@ fn plan() -> Arc<Plan> {
     Arc::new(scenario::load(&file).unwrap_or_else(|error| panic!("{error}")))
 }
 
-/// Twenty seeds, with all that a sweep does beside its runs; the throughput is seeds.
+/// Sweeps twenty seeds, including the sweep's overhead. Throughput is in seeds.
 fn twenty_seeds(criterion: &mut Criterion) {
     let seeds: Seeds = "0..20".parse().expect("a range");
     let options = SweepOptions {
@@ -31,7 +31,7 @@ fn twenty_seeds(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// One finding, down to the smallest run that shows it; the throughput is runs that were tried.
+/// Minimises one finding. Throughput is in candidates.
 fn one_finding(criterion: &mut Criterion) {
     let plan = plan();
     let case = RunSpec {

@@ -1,4 +1,4 @@
-//! How soon searches find what is known, in scenarios that give no hint: `reports/rediscovery.md`.
+//! The benchmark of the fault search behind `reports/rediscovery.md`.
 //!
 //!     rediscover FILE            searches, writes the numbers to FILE, and prints the tables
 //!     rediscover --check FILE    prints the tables of FILE, and repeats the beginning of each
@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-/// A scenario that is searched, and after how many seeds a search gives up.
+/// A base scenario, and the number of seeds after which a search gives up.
 type Ground = (&'static str, u64);
 
 const STANDALONE: Ground = ("anything", 2_000);
@@ -29,7 +29,7 @@ const SENTINEL: Ground = ("anything-sentinel", 1_000);
 
 const GUIDES: [Guide; 3] = [Guide::Nothing, Guide::Moments, Guide::Coverage];
 const STARTS: usize = 20;
-/// How many seeds of a search `--check` repeats.
+/// The number of seeds of a search that `--check` repeats.
 const CHECKED: u64 = 20;
 
 /// Hazards that 9.1 still has, by the scenarios that show them under an older version.
@@ -40,7 +40,7 @@ const OPEN: [(&str, &str, &str); 4] = [
     ("psync-reply-lost", "two-primaries", "one-written"),
 ];
 
-/// Something to be found, and how soon that was.
+/// A target, and the number of seeds needed to find it.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct Row {
     searched: String,
@@ -54,12 +54,12 @@ struct Row {
     seeds: [Vec<u64>; 3],
 }
 
-/// What is to be found, with a row for each thing.
+/// The targets, with one row each.
 #[derive(Default)]
 struct Wanted(Vec<(SearchBenchmark, Vec<Row>)>);
 
 fn main() -> Result<ExitCode> {
-    // Broken models panic, and are meant to.
+    // Mutants are expected to panic.
     rebound_batch::panics::install_hook(false);
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match &arguments[..] {
@@ -100,7 +100,7 @@ impl Wanted {
             } else {
                 CLUSTER
             };
-            // What is a defect in one version was the rule in an earlier one.
+            // A defect of one version can be the normal behaviour of an earlier one.
             for sound in ["8.0.1", "9.1"] {
                 if let Some(broken) = behaviour_named(sound)?.broken_by(defect) {
                     wanted.row(ground, sound, SearchTarget::Broken(broken), defect.name())?;
@@ -137,7 +137,7 @@ impl Wanted {
         Ok(())
     }
 
-    /// The row of a thing, which is added if it is new.
+    /// Returns the row of a target, adding it if it is new.
     fn row(
         &mut self,
         ground: Ground,
@@ -194,7 +194,7 @@ impl Wanted {
 }
 
 impl Row {
-    /// What `--check` finds if nothing has changed.
+    /// Returns the row that `--check` computes if nothing has changed.
     fn checked(mut self) -> Row {
         for seeds in &mut self.seeds {
             let first = seeds.first().filter(|seeds| **seeds <= CHECKED);
@@ -213,8 +213,8 @@ impl Row {
         self.medians().map(cell).join(" | ")
     }
 
-    /// The medians of uniform searches and of those with coverage, if either finds it. What one
-    /// does not find counts as found when it gave up.
+    /// Returns the medians of uniform and coverage-guided search, if either finds the target. A
+    /// miss counts as found at the seed limit.
     fn compared(&self) -> Option<[u64; 2]> {
         let [uniform, _, coverage] = self.medians();
         uniform.or(coverage)?;

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn findings_come_go_and_come_back() {
+    fn findings_are_new_regressed_ongoing_or_resolved() {
         let earlier = [report(&["a", "b"]), report(&["b", "c"])];
         let tracked = follow(&earlier, &report(&["a", "b", "d"]));
         let courses: Vec<_> = (tracked.iter())

@@ -26,7 +26,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_room_for_many_small_worlds_and_for_one_large_one() {
+    fn many_small_worlds_fit_and_at_least_one_large_one() {
         assert!(worlds_for(10) > 1_000);
         assert!((10..100).contains(&worlds_for(10_000)));
         assert_eq!(worlds_for(100_000), 1);

@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_shard_is_named() {
+    fn invalid_shards_are_explained() {
         for (text, part) in [
             ("3", "expected K/N"),
             ("a/4", "found \"a/4\""),

@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_is_compared_whether_or_not_there_is_room_to_repeat_it_ahead() {
+    fn a_run_is_verified_concurrently_or_afterwards() {
         let text = r#"{"name": "calm", "nodes": [{"name": "old"}],
                        "clients": [{"name": "app", "count": 10, "start": "old", "policy": "warm"}]}"#;
         let plan = Arc::new(rebound_sim::scenario::parse(text, "calm.json").expect("a scenario"));

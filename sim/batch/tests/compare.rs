@@ -1,5 +1,5 @@
-//! Remedies side by side: every behaviour meets the same chance, and the figures say of each
-//! remedy what was seen of it on patched servers.
+//! Comparisons of remedies: all behaviours get the same random choices, and the metrics match what
+//! patched servers showed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -76,10 +76,10 @@ fn max(column: &BehaviourColumn, figure: &str) -> u64 {
     column.figures[figure].max
 }
 
-/// Common random numbers: as far as two behaviours ask the same questions, they are given the
-/// same answers: arrivals, delays, losses and faults are the same for both.
+/// Common random numbers: wherever two behaviours draw the same choice, they get the same value, so
+/// arrivals, delays, losses and faults coincide.
 #[test]
-fn every_behaviour_meets_the_same_chance() {
+fn every_behaviour_gets_the_same_random_choices() {
     for name in ["handover-slow", "handover-lossy", "swarm"] {
         let plan = plan(name);
         let record = |name: &str| -> Schedule {
@@ -89,7 +89,8 @@ fn every_behaviour_meets_the_same_chance() {
         let first = record(BEHAVIOURS[0]);
         for other in &BEHAVIOURS[1..] {
             let mut compared = 0;
-            // Which connection sends next is no choice, so a path's draws may go to others.
+            // The order in which connections send is not a random choice, so a path's draws may go
+            // to other connections.
             let choices = record(other).choices;
             for (choice, answer) in choices.iter().filter(|(name, _)| name.part.is_none()) {
                 if let Some(same) = first.choices.get(choice) {
@@ -105,11 +106,11 @@ fn every_behaviour_meets_the_same_chance() {
     }
 }
 
-/// The slow hand-over, with reads and writes: what each remedy was seen to do.
+/// The slow hand-over with reads and writes, against the observed effect of each remedy.
 #[test]
 fn each_remedy_costs_what_the_order_of_gates_implies() {
     let of = compared("handover-slow", &BEHAVIOURS);
-    // Nothing: clients bounce as long as the window lasts.
+    // Without a remedy, clients bounce for as long as the window lasts.
     let none = &of["8.0.0-rc1"];
     assert_eq!(none.verdicts.flagged, 12);
     assert!(none.figures["longest-chain"].p50 > 1_000);
@@ -136,7 +137,7 @@ fn each_remedy_costs_what_the_order_of_gates_implies() {
             "{name}: fewer bounces beyond doubt: {bounces:?}"
         );
     }
-    // Rules of clients: redirects by the thousand become tens, or one.
+    // Client-side remedies cut thousands of redirects to tens, or to one.
     let catch_panic = &of[GUARD];
     assert!(catch_panic.figures["longest-chain"].p50 < 60 && catch_panic.verdicts.flagged == 12);
     let epochs = &of[EPOCHS];
@@ -150,7 +151,7 @@ fn each_remedy_costs_what_the_order_of_gates_implies() {
     assert!(of["8.0.0-rc1"].against_first.is_none());
 }
 
-/// What remains under every remedy: clients that arrive at the replica in the window.
+/// Under every remedy, clients that arrive at the replica during the window are still redirected.
 #[test]
 fn late_joiners_still_meet_two_redirects() {
     let of = compared(
@@ -169,7 +170,7 @@ fn late_joiners_still_meet_two_redirects() {
     }
 }
 
-/// A lost reply: asked again, nobody takes silence for a refusal.
+/// If a lost reply is requested again, the old primary does not mistake silence for a refusal.
 #[test]
 fn a_lost_reply_leaves_one_primary_only_if_it_is_asked_for_again() {
     let of = compared(
@@ -187,7 +188,7 @@ fn a_lost_reply_leaves_one_primary_only_if_it_is_asked_for_again() {
     }
 }
 
-/// A target that nobody can connect to: the old primary is demoted before or after it knows.
+/// With an unreachable target, the old primary is demoted either before or after it finds out.
 #[test]
 fn a_primary_that_stays_one_until_it_is_connected_serves_reads() {
     let of = compared("handover-refused", &["8.0.1", CONNECTED, EVERYTHING]);

@@ -1,4 +1,4 @@
-//! Broken models: what becomes of each does not depend on threads, nor on what is broken beside it.
+//! Mutation testing: a mutant's result depends on neither the threads nor the other mutants.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use rebound_batch::{Error, MutateOptions, MutateProgress, Observer, Seeds, mutat
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::Defect;
 
-/// A failover that is held for a moment, and what is expected of it.
+/// Returns a scenario with a briefly delayed failover and this expectation.
 fn plan(expect: &str) -> Arc<Plan> {
     let text = format!(
         r#"{{
@@ -63,11 +63,11 @@ fn each_is_judged_alone_on_any_number_of_threads() {
 }
 
 #[test]
-fn what_is_expected_decides() {
+fn the_expectation_decides_detection() {
     let anything = r#"{"verdict": {"share": {"least_per_mille": 0, "most_per_mille": 1000}}}"#;
     for (expect, outcome) in [
         (CLEAN, MutantOutcome::Noticed),
-        // A check notices what it finds in the broken model alone.
+        // A check detects a defect if it fires only in the mutant.
         ("", MutantOutcome::Noticed),
         (anything, MutantOutcome::Unseen),
     ] {

@@ -1,4 +1,4 @@
-//! Runs that are made small, and why they show what they show.
+//! Tests of minimisation and root-cause analysis.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -42,7 +42,7 @@ fn shrunk(name: &str, behaviour: &str, seed: u64, threads: usize) -> ShrinkRepor
     shrink(&options(written(name), behaviour, seed, threads), &mut ()).expect("no panic")
 }
 
-/// The checks that a shrunk scenario shows, whatever the seed.
+/// Returns the checks that fire in a minimised scenario under `seed`.
 fn shows(report: &ShrinkReport, seed: u64) -> Vec<String> {
     let run = case(&report.shrunk, &report.behaviour, seed).run(&mut NoTrace);
     run.expect("no panic").found().map(str::to_owned).collect()
@@ -86,7 +86,7 @@ fn faults_of_a_seed_become_steps_that_surely_happen() {
     assert!(shows(&report, 1).contains(&report.same.check.name().to_owned()));
 }
 
-/// Stops after so many looks.
+/// An observer that stops after this many progress reports.
 struct Impatient(u64);
 
 impl Observer<ShrinkProgress> for Impatient {
@@ -104,8 +104,8 @@ impl Observer<ShrinkProgress> for Impatient {
 }
 
 #[test]
-fn who_stops_it_has_the_smallest_run_so_far() {
-    // At first that is the run itself, with all that chance decided in it.
+fn stopping_returns_the_smallest_run_so_far() {
+    // At first that is the original run, with all its random choices.
     let options = options(written("swarm"), "8.0.0-rc1", 0, 1);
     let clients = [0, 400].map(|looks| {
         let report = shrink(&options, &mut Impatient(looks)).expect("no panic");
@@ -133,8 +133,8 @@ fn there_must_be_something_to_shrink() {
     );
 }
 
-/// A shrunk run in which chance matters still shows it after changes that have nothing to do with
-/// it: more draws on a client's stream, another kind of fault, another group of clients.
+/// A minimised run that depends on random choices keeps its finding after unrelated changes: more
+/// draws on a client's stream, another kind of fault, another group of clients.
 #[test]
 fn choices_outlive_unrelated_changes() {
     let mut scenario = json!({
@@ -161,7 +161,7 @@ fn choices_outlive_unrelated_changes() {
         (bounced, report.unmet_choices)
     };
     assert_eq!(found(&scenario), (true, vec![]));
-    // Each retry draws now, and the client's greeting takes another way.
+    // Each retry now draws a value, and the client's handshake differs.
     scenario["clients"][0]["policy"] = json!({
         "preset": "valkey-go",
         "redirect_delay": {"low": "0", "high": "10us", "base": "10us", "factor": 2},
@@ -176,7 +176,7 @@ fn choices_outlive_unrelated_changes() {
         json!({"between": ["0", "3s"], "do": {"reset": {"from": "more", "to": "new"}}}),
     );
     assert_eq!(found(&scenario), (true, vec![]));
-    // What is gone is told by name.
+    // Choices that no longer occur are reported by name.
     scenario["choices"]["app/7 think 1"] = json!("1ms");
     assert_eq!(found(&scenario), (true, vec!["app/7 think 1".to_owned()]));
     scenario["choices"]["clog/old>new happens 1"] = json!(0);
@@ -218,7 +218,7 @@ fn a_rare_bounce_has_instants_that_matter() {
 }
 
 #[test]
-fn what_every_seed_shows_is_no_choice_of_chance() {
+fn a_finding_of_every_seed_has_no_decisive_choice() {
     let report = explained("handover-slow", 1, 2);
     assert_eq!(report.curve[0].alike, report.futures);
     assert_eq!(report.turns, []);

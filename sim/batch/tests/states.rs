@@ -1,5 +1,5 @@
-//! A state that is not the one that was written for the same work is refused: nothing that happens
-//! to its file gives another result.
+//! Checkpoint validation: a checkpoint of another job is refused, and no damage to the file changes
+//! a result.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, parse};
 use rebound_sim::valkey::Behaviour;
 
-/// A scenario that is shipped.
+/// Loads a scenario of the library.
 fn shipped(name: &str) -> Arc<Plan> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     Arc::new(load(&path.join(name)).unwrap_or_else(|error| panic!("{error}")))
@@ -31,7 +31,7 @@ fn compared(options: &CompareOptions) -> Result<CompareReport, Error> {
     }
 }
 
-/// Whether the state is said to be at fault, and neither a seed nor the model.
+/// Asserts that the error blames the checkpoint, and not a seed or the model.
 fn refused<T: std::fmt::Debug>(result: Result<T, Error>, part: &str) {
     match result {
         Err(Error::Resume(message)) => {
@@ -42,8 +42,8 @@ fn refused<T: std::fmt::Debug>(result: Result<T, Error>, part: &str) {
     }
 }
 
-/// What can become of a file: bits that flip, numbers that somebody edits, parts that are cut off,
-/// left out or swapped.
+/// Returns damaged copies of a file: flipped bits, edited numbers, and truncated, missing or
+/// swapped parts.
 fn mutants(state: &[u8]) -> Vec<Vec<u8>> {
     let mut mutants = vec![Vec::new(), [state, state].concat()];
     let length = state.len();
@@ -70,7 +70,8 @@ fn mutants(state: &[u8]) -> Vec<Vec<u8>> {
     mutants
 }
 
-/// Tries every mutant of the state at `path`; those that are taken must give the `whole` result.
+/// Resumes from every damaged copy of the checkpoint at `path`. Those that are accepted must give
+/// the `whole` result.
 fn try_mutants<T: PartialEq + std::fmt::Debug>(
     path: &PathBuf,
     whole: &T,
@@ -118,7 +119,7 @@ fn no_changed_state_of_a_comparison_gives_another_result() {
 }
 
 #[test]
-fn a_state_says_what_it_is_of() {
+fn a_checkpoint_of_another_job_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("state.json");
     let own = SweepOptions {
@@ -137,7 +138,7 @@ fn a_state_says_what_it_is_of() {
     );
     refused_with(
         &|options| {
-            // The same, but for a character.
+            // The same scenario with one more character.
             let text = std::fs::read_to_string(&options.plan.path).expect("a scenario") + "\n";
             options.plan = Arc::new(parse(&text, "canary.json").expect("a scenario"));
         },

@@ -1,4 +1,4 @@
-//! Work that its observer stops goes on from the state that it kept, to the same results.
+//! A job that its observer stops resumes from its checkpoint and gives the same results.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -12,7 +12,6 @@ use rebound_batch::{
 use rebound_sim::scenario::{Plan, load};
 use rebound_sim::valkey::Behaviour;
 
-/// Stops the work once something is done.
 #[derive(Default)]
 struct Impatient {
     warnings: Vec<String>,
@@ -53,7 +52,7 @@ fn plan() -> Arc<Plan> {
 }
 
 #[test]
-fn a_stopped_sweep_goes_on() {
+fn a_stopped_sweep_resumes() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut options = SweepOptions {
         resume: Some(folder.path().join("state.json")),
@@ -74,7 +73,7 @@ fn a_stopped_sweep_goes_on() {
 }
 
 #[test]
-fn a_stopped_comparison_goes_on() {
+fn a_stopped_comparison_resumes() {
     let folder = tempfile::tempdir().expect("a folder");
     let behaviours = ["8.0.0-rc1", "merged"].map(|name| Behaviour::named(name).expect("a name"));
     let seeds = "0..1000000".parse().expect("seeds");
@@ -101,7 +100,7 @@ fn a_stopped_comparison_goes_on() {
 }
 
 #[test]
-fn what_cannot_be_compared_is_an_error() {
+fn invalid_behaviours_are_an_error() {
     let one = Behaviour::named("merged").expect("a name");
     for behaviours in [vec![], vec![one, one]] {
         let seeds = "0..3".parse().expect("seeds");

@@ -1,7 +1,7 @@
-//! A seed has one run, whatever its world has been used for: random scenarios, in fresh worlds and
-//! used ones, by sweeps with any number of threads, from schedules, watched or not.
+//! Determinism over random scenarios: a seed gives the same run in fresh and reused worlds, in
+//! sweeps with any number of threads, from a schedule, and with or without a trace.
 //!
-//! `REBOUND_RANDOM_SCENARIOS=A..B` says which scenarios are tried instead of the usual few.
+//! `REBOUND_RANDOM_SCENARIOS=A..B` selects the scenarios instead of the default few.
 
 use rebound_engine::Schedule;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use serde_json::Value;
 /// Seeds of each scenario: the first is run in a fresh world, so a difference shows in the others.
 const SEEDS: u64 = 5;
 
-/// Which random scenarios are tried.
+/// Returns the seeds of the random scenarios.
 #[expect(
     clippy::disallowed_methods,
     reason = "what is tried, not what it gives"
@@ -39,7 +39,7 @@ fn fresh(plan: &Arc<Plan>) -> Runner {
     Runner::new(Arc::clone(plan), plan.behaviour)
 }
 
-/// Compares reports, and counts.
+/// A counter of report comparisons.
 struct Judge {
     scenario: u64,
     alone: Vec<RunReport>,
@@ -59,7 +59,7 @@ impl Judge {
     }
 }
 
-/// All ways to run a scenario's seeds one by one.
+/// Runs a scenario's seeds individually, in every supported way.
 fn one_by_one(judge: &mut Judge, plan: &Arc<Plan>) {
     let mut used = fresh(plan);
     for seed in (0..SEEDS).chain((0..SEEDS).rev()) {
@@ -81,7 +81,7 @@ fn one_by_one(judge: &mut Judge, plan: &Arc<Plan>) {
     }
 }
 
-/// The report of a sweep, as JSON without what the machine's speed decides.
+/// Returns the report of a sweep as JSON, without the fields that depend on the machine's speed.
 fn swept(plan: &Arc<Plan>, threads: usize, detail: bool) -> Value {
     let options = SweepOptions {
         threads,
@@ -111,7 +111,7 @@ fn as_sweeps(judge: &mut Judge, plan: &Arc<Plan>) {
     judge.pairs += 2;
 }
 
-/// Says which scenario it was, if the model panics on it.
+/// A guard that names the scenario if the model panics.
 struct Under(u64);
 
 impl Drop for Under {
@@ -141,9 +141,9 @@ fn a_seed_has_one_run_in_every_world() {
     println!("{pairs} pairs of reports were equal");
 }
 
-/// What a node is at the start it has not become, in whichever world.
+/// A node's initial role does not fire a `becomes` trigger, in fresh or reused worlds.
 #[test]
-fn what_a_node_is_at_the_start_is_no_occasion() {
+fn an_initial_role_fires_no_trigger() {
     for role in ["primary", "replica"] {
         for node in ["old", "new"] {
             let text = format!(

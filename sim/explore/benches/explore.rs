@@ -1,4 +1,4 @@
-//! How fast every order is tried. Compare ratios within one sitting; machines are noisy.
+//! A benchmark of model checking. Compare only ratios from runs on the same machine.
 
 use std::sync::Arc;
 

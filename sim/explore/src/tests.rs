@@ -16,7 +16,7 @@ use crate::report::ExploreReport;
 use crate::search::{ExploreOptions, explore};
 use crate::setting::UntimedScenario;
 
-/// After how many states a search is stopped.
+/// The state limit of a search.
 const MOST: u64 = 20_000;
 
 fn plan(name: &str) -> Arc<Plan> {
@@ -45,7 +45,7 @@ fn of(clients: u8, commands: u8) -> RequestedBounds {
     }
 }
 
-/// The checks that some order breaks. Each has a run that shows it.
+/// Returns the violated checks, asserting that each has a reproducing run.
 fn broken(report: &ExploreReport) -> Vec<CheckId> {
     let broken = report.checks.iter().filter_map(|explored| {
         let order = explored.broken.as_ref()?;
@@ -61,7 +61,7 @@ fn broken(report: &ExploreReport) -> Vec<CheckId> {
 }
 
 #[test]
-fn issue_821_is_in_some_order_and_its_fix_leaves_none() {
+fn issue_821_has_an_interleaving_and_its_fix_has_none() {
     let report = explored("clean-failover", "8.0.0-rc1", of(1, 1)).expect("explored");
     assert_eq!(broken(&report), [CheckId::Bounce]);
     let steps = report.checks[0]
@@ -87,7 +87,7 @@ fn a_broken_connection_makes_two_primaries() {
 }
 
 #[test]
-fn the_same_is_found_whatever_is_left_out() {
+fn partial_order_reduction_preserves_violations() {
     let nothing = Bounds {
         clients: 1,
         commands: 1,
@@ -122,7 +122,7 @@ fn the_same_is_found_whatever_is_left_out() {
     }
 }
 
-/// The checks that some order breaks, and how many states there are.
+/// Returns the violated checks and the number of states.
 fn found(name: &str, behaviour: &str, bounds: Bounds, reduced: bool) -> (Vec<&'static str>, usize) {
     let behaviour = behaviour_named(behaviour).expect("a behaviour");
     let mut setting = UntimedScenario::new(&plan(name), behaviour, bounds).expect("explorable");
@@ -147,7 +147,7 @@ fn a_search_that_is_stopped_says_so() {
 }
 
 #[test]
-fn what_cannot_be_explored_is_told() {
+fn unsupported_scenarios_are_refused() {
     for (name, named) in [
         ("cluster-failover", "a cluster"),
         ("sentinel-classic", "Sentinels"),
@@ -158,7 +158,7 @@ fn what_cannot_be_explored_is_told() {
 }
 
 #[test]
-fn more_than_can_be_told_apart_is_refused() {
+fn too_many_writes_or_sequences_are_refused() {
     let refused = |change: fn(&mut Workload)| {
         let mut plan = (*plan("clean-failover")).clone();
         make_mut(&mut plan.groups[0].workload);

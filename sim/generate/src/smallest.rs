@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_of_who_looks_ends_it() {
+    fn an_error_of_the_oracle_ends_it() {
         assert_eq!(smallest(large(), 9, |_| Err("no server")), Err("no server"));
     }
 }

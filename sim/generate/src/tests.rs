@@ -1,4 +1,4 @@
-//! What is drawn is valid, and covers what the format has.
+//! Tests that random scenarios are valid and cover the whole format.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ fn every_seed_is_a_valid_scenario() {
 }
 
 #[test]
-fn real_servers_can_be_given_what_is_drawn_for_them() {
+fn drivable_scenarios_are_supported_by_real_servers() {
     for seed in 0..3_000 {
         let text = super::drivable(seed).to_string();
         let plan = match rebound_sim::scenario::parse(&text, "random.json") {
@@ -34,7 +34,7 @@ fn the_same_seed_gives_the_same_scenario() {
     assert_eq!(texts.len(), 100);
 }
 
-/// A generator that silently leaves out a kind of thing tests nothing about it.
+/// A feature that the generator silently omits would never be tested.
 #[test]
 fn everything_that_the_format_has_is_drawn() {
     let texts: String = (0..2_000).map(|seed| scenario(seed).to_string()).collect();

@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn verdicts_are_held_to() {
+    fn expected_verdicts_are_enforced() {
         let clean = run(Verdict::Clean, 1, &[]);
         let flagged = run(Verdict::Flagged, 3, &[CheckId::Bounce]);
         let unknown = run(Verdict::Inconclusive, 0, &[]);
@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn findings_and_chains_are_held_to() {
+    fn expected_findings_and_chains_are_enforced() {
         let flagged = run(Verdict::Flagged, 3, &[CheckId::Bounce]);
         let lost = run(Verdict::Flagged, 2, &[CheckId::Bounce, CheckId::LostWrite]);
         let runs = [flagged, lost];

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_differences_leave_no_doubt() {
+    fn equal_differences_give_an_empty_interval() {
         let found = intervals(&[vec![-3; 50], vec![0; 50]]);
         let sure = |mean| MeanDifference {
             mean,

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_longest_one_counts_and_the_end_ends_all() {
+    fn the_longest_hand_over_counts_including_an_unfinished_one() {
         let at = |ms| Time::ZERO + Duration::millis(ms);
         let mut hand_overs = HandOvers::default();
         hand_overs.state(NodeId(0), FailoverState::WaitForSync, at(0));

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_never_released_is_held_to_the_end() {
+    fn an_unreleased_command_counts_until_the_end() {
         let mut postponed = Postponed::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(A, HostId(8), Time(20));

@@ -1,11 +1,11 @@
-//! The pool, with jobs that wait for each other where an order of events matters.
+//! Tests of the pool. Jobs wait for each other where the interleaving matters.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Barrier, Condvar};
 
 use super::*;
 
-/// Keeps what it is handed, and breaks after some results.
+/// A collector that stores its results and stops after a number of them.
 #[derive(Default)]
 struct Kept {
     results: Vec<(usize, u64)>,
@@ -25,7 +25,7 @@ impl Collector<u64> for Kept {
     }
 }
 
-/// Why a job failed.
+/// The error of a job.
 #[derive(Debug, PartialEq, Eq)]
 enum Why {
     Job(u64),
@@ -38,7 +38,7 @@ impl From<Panic> for Why {
     }
 }
 
-/// A door that jobs wait at until another one opens it.
+/// A latch that blocks jobs until another job opens it.
 #[derive(Default)]
 struct Door {
     open: Mutex<bool>,
@@ -163,7 +163,7 @@ fn a_collector_that_breaks_stops_the_work() {
             1_000_000_000,
             |job, stop| {
                 begun.fetch_add(1, Ordering::Relaxed);
-                // As a long job does: nothing else ends this one.
+                // Like a long job, this one ends only when the stop flag is set.
                 let mut waited = 0;
                 while job > 10 && !stop.is_set() {
                     waited += 1;
@@ -175,7 +175,7 @@ fn a_collector_that_breaks_stops_the_work() {
             &mut kept,
         );
         assert_eq!(ended, Ok(()));
-        // What was under way is handed over, too, without a gap.
+        // Jobs that were in progress are delivered too, without a gap.
         assert_eq!(kept.results.len(), begun.into_inner());
         kept.results.sort_unstable();
         let numbers = kept.results.iter().map(|(job, _)| *job);
@@ -216,7 +216,7 @@ fn the_first_failure_by_number_is_returned() {
 }
 
 #[test]
-fn what_a_failed_job_did_before_counts() {
+fn a_partial_result_is_delivered() {
     for order in [ResultOrder::OfJobs, ResultOrder::AsDone] {
         let mut kept = Kept::default();
         let ended = run(

@@ -1,4 +1,4 @@
-//! What counts as found, and that aiming pays.
+//! Tests of the criteria for a found target, and that guidance beats uniform search.
 
 use rebound_sim::valkey::Defect;
 
@@ -31,7 +31,7 @@ fn two_primaries(by: &'static str) -> SearchBenchmark {
 }
 
 #[test]
-fn a_lost_reply_is_found_by_aim_and_not_by_chance() {
+fn only_guided_search_finds_a_lost_reply() {
     let by_reset = two_primaries("reset");
     assert!(seeds(&by_reset, Guide::Coverage).is_some());
     assert_eq!(seeds(&by_reset, Guide::Nothing), None);

@@ -416,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_happens_moves_together() {
+    fn all_instants_shift_together() {
         let scenario = json!({
             "timeline": [{"at": "1s", "do": {}}],
             "clients": [{"arrive": "1500ms"}],

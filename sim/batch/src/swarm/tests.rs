@@ -1,4 +1,5 @@
-//! Searches are the same for any number of threads, and their finds stand alone.
+//! Tests that a search is independent of the number of threads, and that its scenarios are
+//! self-contained.
 
 use std::sync::Arc;
 
@@ -45,7 +46,7 @@ fn threads_change_nothing() {
 }
 
 #[test]
-fn a_find_is_a_scenario_that_shows_it() {
+fn each_trigger_set_reproduces_its_finding() {
     let found = swarm(&options("0..60", Guide::Coverage), &mut ()).expect("a search");
     let finds = found.report.finds;
     assert!(finds.len() > 3, "{finds:?}");

@@ -1,4 +1,4 @@
-//! What is added fits, to every scenario there is.
+//! Tests that injections keep every scenario valid.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::Draw;
 
 const AIMS: [Placement; 2] = [Placement::Anywhere, Placement::Moments];
 
-/// The library's scenarios, and some that chance has written.
+/// Returns the library's scenarios and some random ones.
 fn plans() -> Vec<Arc<Plan>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let files = std::fs::read_dir(&folder).expect("the scenarios");
@@ -36,7 +36,7 @@ fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
 
 #[test]
 #[ignore = "slow: validates every feature in every scenario"]
-fn whatever_is_added_the_scenario_is_valid() {
+fn injections_keep_the_scenario_valid() {
     let mut features = BTreeSet::new();
     for (seed, own) in (0..).zip(plans()) {
         let swarm = Injector::new(&own, 4);
@@ -65,7 +65,7 @@ fn whatever_is_added_the_scenario_is_valid() {
     assert_eq!(features.len(), Feature::all().count(), "{features:?}");
 }
 
-/// Two nodes on ports of their own, and a group whose name a search would like to use.
+/// Returns two nodes with their own ports, and a group whose name collides with a newcomer's.
 fn pair(clients: u32) -> Arc<Plan> {
     plan(&json!({
         "name": "pair",
@@ -84,7 +84,7 @@ fn with(own: &Arc<Plan>, feature: Feature, scene: &Scene) -> serde_json::Value {
 }
 
 #[test]
-fn a_failover_is_asked_of_whoever_is_the_primary_by_then() {
+fn a_failover_targets_the_current_primary() {
     let own = pair(1);
     let swapped = Scene {
         primaries: vec![Some(NodeId(1)), None],

@@ -1,4 +1,4 @@
-//! Runs get back to the situations that they aim at, and try everything there.
+//! Tests that trials return to their corpus entries and try every injection there.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::swarm::Guide;
 use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::tests::options;
 
-/// A search of one failover, and the leads of its plain run.
+/// Returns a search of one failover, with the corpus of its plain run.
 fn begun(budget: u32) -> (Fuzzer, Injector, Corpus) {
     let options = options("0..1", Guide::Coverage);
     let plan = &options.plan;
@@ -23,7 +23,7 @@ fn begun(budget: u32) -> (Fuzzer, Injector, Corpus) {
 }
 
 #[test]
-fn each_step_of_a_hand_over_is_a_situation_that_a_timeline_can_wait_for() {
+fn each_step_of_a_hand_over_is_a_state_with_a_trigger() {
     let (_, _, corpus) = begun(1);
     let (old, new) = (NodeId(0), NodeId(1));
     let critical = corpus.entries.iter().filter(|entry| entry.in_failover);
@@ -39,7 +39,7 @@ fn each_step_of_a_hand_over_is_a_situation_that_a_timeline_can_wait_for() {
 }
 
 #[test]
-fn runs_return_to_situations_that_only_added_things_lead_to() {
+fn trials_return_to_states_that_need_injections() {
     let (fuzzer, swarm, mut corpus) = begun(2);
     let (mut aimed, mut returned) = (0, 0);
     for seed in 0..300 {
@@ -55,12 +55,12 @@ fn runs_return_to_situations_that_only_added_things_lead_to() {
         }
         corpus.add(&trial, &route, false);
     }
-    // What is added at the very instant at which a situation begins makes another of it.
+    // An injection at the very instant at which a state begins turns it into a different state.
     assert!(aimed > 30 && returned * 3 > aimed, "{returned} of {aimed}");
 }
 
 #[test]
-fn nothing_is_tried_twice_in_a_situation_before_all_was_tried() {
+fn no_injection_repeats_in_a_state_until_all_were_tried() {
     let (_, swarm, mut corpus) = begun(1);
     let draw = &mut Draw::of(0, "test");
     let all = swarm.features().len() * TargetSide::BOTH.len();
@@ -69,7 +69,7 @@ fn nothing_is_tried_twice_in_a_situation_before_all_was_tried() {
 }
 
 #[test]
-fn runs_go_where_others_saw_something_new() {
+fn trials_favour_entries_that_found_something_new() {
     let (_, swarm, mut corpus) = begun(1);
     let fruitful = corpus.entries.iter().position(|entry| entry.in_failover);
     let mut there = 0;

@@ -1,4 +1,4 @@
-//! What is called reachable is all that runs reach.
+//! A test that the coverage domain contains every point that runs reach.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use strum::VariantArray;
 use super::*;
 
 #[test]
-fn no_run_comes_where_none_can() {
+fn runs_stay_within_the_domain() {
     let all = FailoverPhase::VARIANTS.iter().flat_map(|phase| {
         let in_flight = InFlight::VARIANTS.iter();
         in_flight.flat_map(move |what| EventKind::all().map(move |seen| (seen, *phase, *what)))
