@@ -1,9 +1,9 @@
 //! Batch jobs over Rebound's model: seed sweeps, comparisons of behaviours, regression checks,
 //! fault search, and the analysis of findings.
 //!
-//! Each job, such as [`sweep()`], [`compare()`] or [`check()`], is a function that takes options and
-//! an [`Observer`], and returns its result or an [`Error`]. Jobs run on a [`pool`] of threads, each
-//! with its own simulated world. Results depend on neither the number of threads nor the wall
+//! Each job, such as [`sweep()`], [`compare()`] or [`check()`], is a function that takes options
+//! and an [`Observer`], and returns its result or an [`Error`]. Jobs run on a [`pool`] of threads,
+//! each with its own simulated world. Results depend on neither the number of threads nor the wall
 //! clock, which only decides when progress is reported, when a checkpoint is written, and when a
 //! time limit is reached.
 //!

@@ -66,10 +66,8 @@ pub fn inspect(path: &Path, find: FindScenario<'_>) -> Result<Stored, Error> {
         return report_sweep(&file.load()?, find);
     }
     let mut checkpoint = file.load::<SavedComparisons>()?;
-    // Scenarios run one after the other, so the last ones may not have begun.
-    let scenarios = &mut checkpoint.state.scenarios;
-    scenarios.retain(|one| one.figures.seeds() > 0);
-    if scenarios.is_empty() {
+    checkpoint.state.drop_unstarted();
+    if checkpoint.state.scenarios.is_empty() {
         return Err(checkpoint.file.refusal("it has no finished seed"));
     }
     report_comparison(&checkpoint, find)

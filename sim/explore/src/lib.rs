@@ -19,7 +19,11 @@
 //! let plan = Arc::new(rebound_sim::scenario::parse(text, "failover.json")?);
 //! let options = ExploreOptions {
 //!     behaviour: rebound_sim::scenario::behaviour_named("8.0.0-rc1")?,
-//!     asked: RequestedBounds { clients: Some(1), commands: Some(1), ..RequestedBounds::default() },
+//!     asked: RequestedBounds {
+//!         clients: Some(1),
+//!         commands: Some(1),
+//!         ..RequestedBounds::default()
+//!     },
 //!     check: None,
 //!     most_states: 10_000,
 //!     most_bytes: 1_000_000_000,
@@ -36,6 +40,7 @@ mod bounds;
 mod clients;
 mod compat;
 mod describe;
+mod interned;
 mod model;
 mod output;
 mod report;

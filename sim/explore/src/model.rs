@@ -9,8 +9,9 @@ use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{NodeId, Server, WriteId};
 use stateright::{Model, Property};
 
+use crate::interned::Interned;
 use crate::setting::{MAX_WRITES, START_TIME, UntimedScenario};
-use crate::state::{ClientState, FaultBudget, Interned, NodeState, ServerProcess, SystemState};
+use crate::state::{ClientState, FaultBudget, NodeState, ServerProcess, SystemState};
 use crate::step::SearchStep;
 use crate::transition::{Scratch, Transition, WireEvent};
 use crate::violations::{CHECKS, Violations};

@@ -144,7 +144,7 @@ impl UntimedScenario {
     }
 
     /// Returns the supported checks that the scenario enables.
-    pub(crate) fn checks(&self) -> impl Iterator<QueuedPayload = CheckId> {
+    pub(crate) fn checks(&self) -> impl Iterator<Item = CheckId> {
         let on = |check: &CheckId| self.plan.checks.enabled(*check);
         CHECKS.into_iter().filter(on)
     }

@@ -161,7 +161,7 @@ fn unsupported_scenarios_are_refused() {
 fn too_many_writes_or_sequences_are_refused() {
     let refused = |change: fn(&mut Workload)| {
         let mut plan = (*plan("clean-failover")).clone();
-        make_mut(&mut plan.groups[0].workload);
+        change(&mut plan.groups[0].workload);
         let bounds = Bounds {
             clients: 8,
             commands: 8,

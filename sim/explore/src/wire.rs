@@ -6,7 +6,7 @@ use rebound_net::Closing;
 use rebound_sim::client;
 use rebound_sim::valkey::{Command, ConnSlot, LinkNo, Message, NodeId, Reply, Tag};
 
-use crate::state::Interned;
+use crate::interned::Interned;
 
 /// The end that opened a connection, with its own handle for it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

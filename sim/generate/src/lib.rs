@@ -7,8 +7,8 @@
 //!
 //! [`drivable`] scenarios can also run on real servers, and [`smallest`] minimises a scenario.
 //!
-//! The same seed always gives the same scenario. Each part has its own random stream, so that adding
-//! a kind of client leaves a seed's servers and faults unchanged.
+//! The same seed always gives the same scenario. Each part has its own random stream, so that
+//! adding a kind of client leaves a seed's servers and faults unchanged.
 //!
 //! ```
 //! let scenario = rebound_generate::scenario(7);

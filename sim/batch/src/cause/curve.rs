@@ -11,8 +11,8 @@ use crate::error::Error;
 
 /// The event budget for all continuations: about three seconds on two cores.
 const EVENT_BUDGET: u64 = 15_000_000;
-/// The number of evenly spaced branch points. Up to `MAX_POINTS` are added by bisecting the steepest
-/// parts of the curve.
+/// The number of evenly spaced branch points. Up to `MAX_POINTS` are added by bisecting the
+/// steepest parts of the curve.
 const EVEN_POINTS: usize = 8;
 const MAX_POINTS: usize = 40;
 

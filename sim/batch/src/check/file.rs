@@ -40,7 +40,7 @@ pub(crate) struct RegressionEntry {
     findings: Vec<CheckId>,
     /// Hash of the trace, 32 hexadecimal digits. It may be empty until `check --bless` fills it in.
     trace_hash: String,
-    /// Why the entry is kept.
+    /// The reason for keeping the entry.
     note: String,
     /// The model version of the trace hash. Releases with model version 1 did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

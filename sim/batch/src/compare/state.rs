@@ -153,6 +153,12 @@ impl SavedComparisons {
         self.scenarios.iter().map(|one| one.figures.seeds())
     }
 
+    /// Drops the scenarios without a finished seed. Scenarios run one after the other, so an
+    /// interrupted comparison may not have begun the last ones.
+    pub fn drop_unstarted(&mut self) {
+        self.scenarios.retain(|one| one.figures.seeds() > 0);
+    }
+
     /// Returns the number of finished runs.
     pub fn runs(&self) -> u64 {
         self.seeds_done().sum::<u64>() * self.behaviours.len() as u64
