@@ -195,6 +195,12 @@ impl RunSpec {
     }
 }
 
+/// Checks that a repetition of `seed` gave the same trace hash as its `first` run.
+pub(crate) fn check_trace(seed: u64, first: &str, again: &str) -> Result<(), Error> {
+    let error = || Error::Nondeterminism(mismatch(seed, first, again));
+    (first == again).then_some(()).ok_or_else(error)
+}
+
 /// Returns the message for a seed that gave two different results.
 pub fn mismatch(seed: u64, first: &str, again: &str) -> String {
     if first == again {

@@ -51,13 +51,7 @@ const DEFAULT_BOUNDS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
 impl RequestedBounds {
     /// Returns the bounds to explore in turn, until one exceeds the limits.
     pub(crate) fn sequence(self) -> Vec<Bounds> {
-        let RequestedBounds {
-            clients,
-            commands,
-            losses,
-            crashes,
-            waits,
-        } = self;
+        let (clients, commands) = (self.clients, self.commands);
         let fits = |(c, n): &(u8, u8)| {
             clients.is_none_or(|clients| clients == *c)
                 && commands.is_none_or(|commands| commands == *n)
@@ -69,9 +63,9 @@ impl RequestedBounds {
         let bounds = |(clients, commands)| Bounds {
             clients,
             commands,
-            losses,
-            crashes,
-            waits,
+            losses: self.losses,
+            crashes: self.crashes,
+            waits: self.waits,
         };
         rungs.into_iter().map(bounds).collect()
     }

@@ -21,18 +21,9 @@ impl Exploration {
         let mut words = Vec::new();
         for step in steps {
             let next = self.after(&state, *step);
-            let is_handshake_next = match *step {
-                SearchStep::Deliver(wire, direction) => {
-                    state.wires[usize::from(wire)].is_handshake_next(direction)
-                }
-                SearchStep::Begin { .. }
-                | SearchStep::Scripted
-                | SearchStep::Break(_)
-                | SearchStep::Crash(_)
-                | SearchStep::Restart(_)
-                | SearchStep::Wait => false,
-            };
-            if !is_handshake_next {
+            if !matches!(*step, SearchStep::Deliver(wire, direction)
+                if state.wires[usize::from(wire)].is_handshake_next(direction))
+            {
                 words.push(self.setting().describe_step(&state, *step, next.now));
             }
             state = next;

@@ -53,7 +53,7 @@ pub(crate) struct ClientState {
 }
 
 /// The remaining number of faults of each kind.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct FaultBudget {
     pub losses: u8,
     pub crashes: u8,
@@ -62,12 +62,7 @@ pub(crate) struct FaultBudget {
 
 impl FaultBudget {
     pub(crate) fn is_spent(self) -> bool {
-        let FaultBudget {
-            losses,
-            crashes,
-            waits,
-        } = self;
-        (losses, crashes, waits) == (0, 0, 0)
+        self == FaultBudget::default()
     }
 }
 

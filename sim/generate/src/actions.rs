@@ -37,21 +37,15 @@ pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw
             let to = draw.between(from, times.faults_until - 1);
             let lasts = draw.between(1, 400);
             let (action, length) = fault(servers, draw);
-            let mut may = Map::new();
-            let mut add = |name: &str, value: Value| {
-                may.insert(name.to_owned(), value);
-            };
-            add("chance_ppm", json!(draw.between(0, 1_000_000)));
-            add("between", json!([format!("{from}ms"), format!("{to}ms")]));
+            let mut may = json!({});
+            may["chance_ppm"] = json!(draw.between(0, 1_000_000));
+            may["between"] = json!([format!("{from}ms"), format!("{to}ms")]);
             if length != DurationField::None {
                 let longest = lasts + draw.between(0, 400);
-                add(
-                    "lasts",
-                    json!([format!("{lasts}ms"), format!("{longest}ms")]),
-                );
+                may["lasts"] = json!([format!("{lasts}ms"), format!("{longest}ms")]);
             }
-            add("do", action);
-            Value::Object(may)
+            may["do"] = action;
+            may
         })
         .collect();
     let mut faults = Map::new();
@@ -65,10 +59,7 @@ pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw
 /// Returns an item with a time or a trigger. If a failover `begins`, half of the timed items fall
 /// within the second around it.
 fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &mut Draw) -> Value {
-    let mut item = Map::new();
-    let mut add = |name: &str, value: Value| {
-        item.insert(name.to_owned(), value);
-    };
+    let mut item = json!({});
     let (mut action, length) = match draw.between(0, 4) {
         0 | 1 => {
             let (node, run) = commands(servers, draw);
@@ -108,20 +99,20 @@ fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &
             least = begins.saturating_sub(400).min(latest);
             latest = latest.min(begins + 600);
         }
-        add("at", json!(format!("{}ms", draw.millis(least, latest))));
+        item["at"] = json!(format!("{}ms", draw.millis(least, latest)));
     } else {
         length.set(&mut action, json!(format!("{lasts}ms")));
-        add("when", trigger(servers, draw));
+        item["when"] = trigger(servers, draw);
         if draw.once_in(3) {
-            add("after", json!(draw.span(0, times.faults_until / 3)));
+            item["after"] = json!(draw.span(0, times.faults_until / 3));
         }
         if draw.once_in(4) {
-            add("not_before", json!(draw.span(0, times.faults_until / 2)));
+            item["not_before"] = json!(draw.span(0, times.faults_until / 2));
         }
     }
-    add("do", action);
-    add("may_fail", json!(true));
-    Value::Object(item)
+    item["do"] = action;
+    item["may_fail"] = json!(true);
+    item
 }
 
 /// Returns a trigger.

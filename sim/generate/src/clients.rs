@@ -20,34 +20,28 @@ fn group(place: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
         policy.cluster.is_some() == in_cluster && (policy.sentinel.is_none() || is_watched)
     });
     let names: Vec<&str> = fitting.map(|preset| preset.name).collect();
-    let mut group = Map::new();
-    let mut add = |name: &str, value: Value| {
-        group.insert(name.to_owned(), value);
-    };
-    add("name", json!(format!("g{place}")));
-    add("count", json!(draw.between(1, 4)));
-    add("policy", json!(draw.one_of(&names)));
+    let mut group = json!({});
+    group["name"] = json!(format!("g{place}"));
+    group["count"] = json!(draw.between(1, 4));
+    group["policy"] = json!(draw.one_of(&names));
     if draw.once_in(2) {
-        add("start", json!(servers.node(draw)));
+        group["start"] = json!(servers.node(draw));
     }
     if draw.once_in(5) {
-        add("readonly", json!(draw.once_in(2)));
+        group["readonly"] = json!(draw.once_in(2));
     }
     if draw.once_in(3) {
         let from = draw.between(0, 300);
         let to = from + draw.between(0, 250);
         let arrive = json!({"from": format!("{from}ms"), "to": format!("{to}ms")});
-        add("arrive", arrive);
+        group["arrive"] = arrive;
     }
-    add("workload", workload(servers, draw));
-    Value::Object(group)
+    group["workload"] = workload(servers, draw);
+    group
 }
 
 fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
-    let mut workload = Map::new();
-    let mut add = |name: &str, value: Value| {
-        workload.insert(name.to_owned(), value);
-    };
+    let mut workload = json!({});
     let mut mix = Map::new();
     for _ in 0..draw.between(1, 4) {
         let command = command(servers.kind, draw);
@@ -63,31 +57,31 @@ fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
     } else {
         json!({"closed": {"workers": draw.between(1, 3), "think": draw.span(2, 60)}})
     };
-    add("pace", pace);
-    add("mix", Value::Object(mix));
+    workload["pace"] = pace;
+    workload["mix"] = Value::Object(mix);
     let tags = draw.between(1, 12);
-    add("keys", json!(tags * servers.keys_per_tag));
+    workload["keys"] = json!(tags * servers.keys_per_tag);
     // In a cluster the keys of one command share a slot.
     let at_once = match servers.kind {
         Topology::Cluster => servers.keys_per_tag,
         Topology::Standalone | Topology::Sentinel => tags * servers.keys_per_tag,
     };
-    add("mget_keys", json!(draw.between(1, at_once.min(5))));
-    add("transaction_size", json!(draw.between(1, at_once.min(4))));
+    workload["mget_keys"] = json!(draw.between(1, at_once.min(5)));
+    workload["transaction_size"] = json!(draw.between(1, at_once.min(4)));
     if draw.once_in(4) {
-        add("own_keys", json!(true));
+        workload["own_keys"] = json!(true);
     }
     if draw.once_in(2) {
-        add("blpop_timeout", json!(draw.span(20, 900)));
+        workload["blpop_timeout"] = json!(draw.span(20, 900));
     }
-    add("pipeline", json!(pipeline));
+    workload["pipeline"] = json!(pipeline);
     if draw.once_in(5) {
-        add("connections", json!(draw.between(2, 3)));
+        workload["connections"] = json!(draw.between(2, 3));
     }
     if draw.once_in(5) {
-        add("commands", json!(draw.between(1, 40)));
+        workload["commands"] = json!(draw.between(1, 40));
     }
-    Value::Object(workload)
+    workload
 }
 
 fn command(kind: Topology, draw: &mut Draw) -> &'static str {

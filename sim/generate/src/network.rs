@@ -1,6 +1,6 @@
 //! Random network settings.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::Backend;
 use crate::draw::Draw;
@@ -11,21 +11,18 @@ pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value>
     if draw.once_in(2) {
         return None;
     }
-    let mut network = Map::new();
-    let mut add = |name: &str, value: Value| {
-        network.insert(name.to_owned(), value);
-    };
+    let mut network = json!({});
     let for_the_model = servers.backend == Backend::Model;
     if draw.once_in(2) {
-        add("latency", latency(servers.backend, draw));
+        network["latency"] = latency(servers.backend, draw);
     }
     if for_the_model && draw.once_in(3) {
-        add("loss_ppm", json!(draw.entry(&[100, 5_000, 60_000])));
+        network["loss_ppm"] = json!(draw.entry(&[100, 5_000, 60_000]));
     }
     let paths: Vec<Value> = (0..draw.between(0, 2))
         .map(|_| path(servers, draw))
         .collect();
-    add("paths", Value::Array(paths));
+    network["paths"] = Value::Array(paths);
     if for_the_model && draw.once_in(4) {
         let tcp = json!({
             "rto_min": draw.span(1, 400),
@@ -35,9 +32,9 @@ pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value>
             "retries_limit": draw.span(500, 9_000),
             "mtu": draw.entry(&[1_500, 9_001]),
         });
-        add("tcp", tcp);
+        network["tcp"] = tcp;
     }
-    Some(Value::Object(network))
+    Some(network)
 }
 
 /// Returns a latency. Constant ones make events coincide, and distributions reorder them.
@@ -60,19 +57,15 @@ fn latency(backend: Backend, draw: &mut Draw) -> Value {
 
 fn path(servers: &RandomServers, draw: &mut Draw) -> Value {
     let (from, to) = ends(servers, draw);
-    let mut path = Map::new();
-    path.insert("from".to_owned(), json!(from));
-    path.insert("to".to_owned(), json!(to));
-    path.insert("latency".to_owned(), latency(servers.backend, draw));
+    let mut path = json!({"from": from, "to": to, "latency": latency(servers.backend, draw)});
     if draw.once_in(3) {
         let latency = latency(servers.backend, draw);
-        let backward = match servers.backend {
+        path["backward"] = match servers.backend {
             Backend::Model => json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)}),
             Backend::RealServers => json!({"latency": latency}),
         };
-        path.insert("backward".to_owned(), backward);
     }
-    Value::Object(path)
+    path
 }
 
 /// Returns two host selectors that have paths between them.

@@ -7,7 +7,6 @@ mod file;
 mod location;
 mod tasks;
 
-use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use rebound_sim::results::{CheckItem, CheckOutcome, CheckReport, CheckTotals, MODEL};
@@ -17,7 +16,7 @@ use rebound_sim::valkey::Behaviour;
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::Observer;
-use crate::pool::{Collector, JobOutcome, Pool, ResultOrder, available_threads};
+use crate::pool::{Pool, ResultOrder, available_threads};
 use file::RegressionEntry;
 
 pub use execute::TaskResult;
@@ -181,54 +180,30 @@ fn judge_all(
     threads: usize,
     observer: &mut impl Observer<CheckProgress>,
 ) -> Result<Vec<Result<TaskResult, Error>>, Error> {
-    let mut collector = CheckCollector {
-        judged: Vec::new(),
-        of: items.len(),
-        failed: Vec::new(),
-        observer,
+    // Errors count as results, so that one broken task does not stop the others.
+    let judge = |(): &mut (), (index, item): (usize, &CheckTask)| {
+        Ok::<_, Error>(match &item.what {
+            TaskSubject::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
+            TaskSubject::Expectation(index, seeds) => {
+                item.judge_expectation(&item.plan.expect[*index], *seeds)
+            }
+        })
     };
-    // Errors are wrapped in `Done`, so that one broken task does not stop the others.
-    Pool::new(threads, ResultOrder::OfJobs).run(
-        items.iter().enumerate(),
-        || (),
-        |(), (index, item), _| {
-            JobOutcome::<_, Error>::Done(match &item.what {
-                TaskSubject::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
-                TaskSubject::Expectation(index, seeds) => {
-                    item.judge_expectation(&item.plan.expect[*index], *seeds)
-                }
-            })
-        },
-        &mut collector,
-    )?;
-    if collector.judged.len() < items.len() {
+    let mut reported = 0;
+    let tick = |judged: &[Result<TaskResult, Error>]| {
+        let new = judged[reported..].iter().flatten().map(|one| &one.item);
+        let failed = new.filter(|item| item.outcome == CheckOutcome::Failed);
+        reported = judged.len();
+        observer.progress(&CheckProgress {
+            judged: judged.len(),
+            of: items.len(),
+            failed: failed.cloned().collect(),
+        })
+    };
+    let pool = Pool::new(threads, ResultOrder::OfJobs);
+    let judged = pool.results_observed(items.iter().enumerate(), || (), judge, tick)?;
+    if judged.len() < items.len() {
         return Err(Error::Stopped);
     }
-    Ok(collector.judged)
-}
-
-/// The collector of a running check.
-struct CheckCollector<'a, O> {
-    judged: Vec<Result<TaskResult, Error>>,
-    of: usize,
-    /// The failures that have not been reported to the observer yet.
-    failed: Vec<CheckItem>,
-    observer: &'a mut O,
-}
-
-impl<O: Observer<CheckProgress>> Collector<Result<TaskResult, Error>> for CheckCollector<'_, O> {
-    fn done(&mut self, _: usize, judged: Result<TaskResult, Error>) {
-        let failed = judged.iter().map(|judged| &judged.item);
-        let failed = failed.filter(|item| item.outcome == CheckOutcome::Failed);
-        self.failed.extend(failed.cloned());
-        self.judged.push(judged);
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        self.observer.progress(&CheckProgress {
-            judged: self.judged.len(),
-            of: self.of,
-            failed: std::mem::take(&mut self.failed),
-        })
-    }
+    Ok(judged)
 }

@@ -12,7 +12,7 @@ use rebound_sim::world::Runner;
 use super::metrics::{MetricsSink, RunMetrics};
 use crate::error::Error;
 use crate::panics::catch_run_panic;
-use crate::verify::mismatch;
+use crate::verify::check_trace;
 
 /// The results of one seed, in the order of the behaviours.
 pub type Runs = Vec<(RunReport, RunMetrics)>;
@@ -68,21 +68,18 @@ fn measure_run(
     runner: &mut Runner,
     seed: u64,
 ) -> Result<(RunReport, RunMetrics), Error> {
-    catch_run_panic(plan, behaviour, seed, || {
+    let (report, measures, again) = catch_run_panic(plan, behaviour, seed, || {
         let mut measures = MetricsSink::new(plan);
         let report = runner.run(seed, &mut measures);
         let measures = measures.finish(&report, runner);
-        let again = seed
-            .is_multiple_of(VERIFY_EVERY)
-            .then(|| runner.run(seed, &mut NoTrace).trace_hash);
+        let verifies = seed.is_multiple_of(VERIFY_EVERY);
+        let again = verifies.then(|| runner.run(seed, &mut NoTrace).trace_hash);
         (report, measures, again)
-    })
-    .and_then(|(report, measures, again)| match again {
-        Some(hash) if hash != report.trace_hash => Err(Error::Nondeterminism(mismatch(
-            seed,
-            &report.trace_hash,
-            &hash,
-        ))),
-        Some(_) | None => Ok((report, measures)),
-    })
+    })?;
+    check_trace(
+        seed,
+        &report.trace_hash,
+        again.as_ref().unwrap_or(&report.trace_hash),
+    )?;
+    Ok((report, measures))
 }

@@ -4,7 +4,6 @@
 mod detection;
 mod report;
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_sim::results::MODEL;
@@ -14,7 +13,7 @@ use rebound_sim::valkey::{Behaviour, Defect};
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::Observer;
-use crate::pool::{Collector, Pool, ResultOrder};
+use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
 
 use detection::UnmodifiedRuns;
@@ -108,37 +107,13 @@ impl<O: Observer<MutateProgress>> ProgressPool<'_, O> {
         jobs: Vec<J>,
         job: impl Fn(J) -> Result<T, Error> + Sync,
     ) -> Result<Vec<T>, Error> {
-        let count = jobs.len();
-        let mut results = OrderedResults {
-            done: Vec::with_capacity(count),
-            work: self,
+        let (count, before, of) = (jobs.len(), self.tried, self.of);
+        let tick = |done: &[T]| {
+            let tried = before + done.len() as u64;
+            self.observer.progress(&MutateProgress { tried, of })
         };
-        let pool = results.work.pool;
-        pool.run(jobs, || (), |(), one, _| job(one).into(), &mut results)?;
-        let done = results.done;
-        if done.len() < count {
-            Err(Error::Stopped)
-        } else {
-            Ok(done)
-        }
-    }
-}
-
-struct OrderedResults<'w, 'a, T, O> {
-    done: Vec<T>,
-    work: &'w mut ProgressPool<'a, O>,
-}
-
-impl<T, O: Observer<MutateProgress>> Collector<T> for OrderedResults<'_, '_, T, O> {
-    fn done(&mut self, _: usize, result: T) {
-        self.done.push(result);
-        self.work.tried += 1;
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        self.work.observer.progress(&MutateProgress {
-            tried: self.work.tried,
-            of: self.work.of,
-        })
+        let done = (self.pool).results_observed(jobs, || (), |(), one| job(one), tick)?;
+        self.tried += done.len() as u64;
+        (done.len() == count).then_some(done).ok_or(Error::Stopped)
     }
 }

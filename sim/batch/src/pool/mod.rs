@@ -126,33 +126,36 @@ impl Pool {
     ///
     /// # Errors
     /// As [`Pool::run`].
-    pub(crate) fn results<J, S, T, E>(
+    pub(crate) fn results<J, S, T: Send, E: Send + From<Panic>>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         state: impl Fn() -> S + Sync,
         work: impl Fn(&mut S, J) -> Result<T, E> + Sync,
-    ) -> Result<Vec<T>, E>
-    where
-        T: Send,
-        E: Send + From<Panic>,
-    {
-        struct All<T>(Vec<T>);
-        impl<T> Collector<T> for All<T> {
+    ) -> Result<Vec<T>, E> {
+        self.results_observed(jobs, state, work, |_| ControlFlow::Continue(()))
+    }
+
+    /// Like [`Pool::results`], but shows `tick` the results so far. If it breaks, the remaining
+    /// results are missing.
+    pub(crate) fn results_observed<J, S, T: Send, E: Send + From<Panic>>(
+        &self,
+        jobs: impl IntoIterator<Item = J, IntoIter: Send>,
+        state: impl Fn() -> S + Sync,
+        work: impl Fn(&mut S, J) -> Result<T, E> + Sync,
+        tick: impl FnMut(&[T]) -> ControlFlow<()>,
+    ) -> Result<Vec<T>, E> {
+        struct All<T, F>(Vec<T>, F);
+        impl<T, F: FnMut(&[T]) -> ControlFlow<()>> Collector<T> for All<T, F> {
             fn done(&mut self, _: usize, result: T) {
                 self.0.push(result);
             }
             fn tick(&mut self) -> ControlFlow<()> {
-                ControlFlow::Continue(())
+                (self.1)(&self.0)
             }
         }
-        let mut all = All(Vec::new());
+        let mut all = All(Vec::new(), tick);
         let pool = Pool::new(self.threads, ResultOrder::OfJobs);
-        pool.run(
-            jobs,
-            state,
-            |state, job, _| work(state, job).into(),
-            &mut all,
-        )?;
+        pool.run(jobs, state, |own, job, _| work(own, job).into(), &mut all)?;
         Ok(all.0)
     }
 

@@ -142,24 +142,16 @@ impl<'o> Shrinker<'o> {
             ended: false,
         };
         Pool::new(self.threads, ResultOrder::OfJobs).run(edits, || (), try_one, &mut results)?;
-        let TrialCollector {
-            found,
-            rejected,
-            trials,
-            cost,
-            ended,
-            ..
-        } = results;
-        (self.trials, self.cost) = (trials, cost);
+        (self.trials, self.cost) = (results.trials, results.cost);
         if let Ok(known) = self.rejected.get_mut() {
-            known.extend(rejected);
+            known.extend(results.rejected);
         }
-        if let Some((place, candidate, report)) = found {
+        if let Some((place, candidate, report)) = results.found {
             self.best = candidate.without_unmet(&report);
             self.report = *report;
             return Ok(Some(place));
         }
-        if ended {
+        if results.ended {
             Err(Interruption::Early)
         } else {
             Ok(None)

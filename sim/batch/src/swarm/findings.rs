@@ -17,7 +17,7 @@ use super::trial::Trial;
 use crate::error::Error;
 use crate::pool::StopFlag;
 use crate::shrink;
-use crate::verify::mismatch;
+use crate::verify::check_trace;
 
 /// A kind of finding, with the ways to trigger it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -149,11 +149,8 @@ impl FindingLog {
     ) -> Result<MinimisedFindings, Error> {
         let found = signatures(&tried.report);
         if found.iter().any(|same| !self.0.contains_key(same)) {
-            let (once, again) = (&tried.report, fuzzer.report(&tried.trial)?);
-            if again.trace_hash != once.trace_hash {
-                let text = mismatch(tried.trial.seed, &once.trace_hash, &again.trace_hash);
-                return Err(Error::Nondeterminism(text));
-            }
+            let again = fuzzer.report(&tried.trial)?.trace_hash;
+            check_trace(tried.trial.seed, &tried.report.trace_hash, &again)?;
         }
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(tried.trial.clone(), found.clone())];

@@ -69,7 +69,7 @@ impl SweepOptions {
 }
 
 /// The progress of a sweep or a fault search.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct SweepProgress {
     /// The number of seeds that the checkpoint had already finished.
     pub resumed: u64,

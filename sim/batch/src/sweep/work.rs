@@ -15,7 +15,7 @@ use super::detail::DetailSink;
 use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::pool::{JobOutcome, StopFlag};
-use crate::verify::mismatch;
+use crate::verify::{check_trace, mismatch};
 
 /// Without `--verify`, a flagged seed is run twice if it is a multiple of this.
 const VERIFY_EVERY: u64 = 64;
@@ -109,12 +109,7 @@ impl SweepWork<'_> {
     /// # Errors
     /// If they differ.
     pub fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
-        let mut runner = self.runner();
-        let again = self.run(&mut runner, seed)?;
-        if again.trace_hash == trace_hash {
-            return Ok(());
-        }
-        let text = mismatch(seed, trace_hash, &again.trace_hash);
-        Err(Error::Nondeterminism(text))
+        let again = self.run(&mut self.runner(), seed)?;
+        check_trace(seed, trace_hash, &again.trace_hash)
     }
 }
