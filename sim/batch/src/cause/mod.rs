@@ -16,7 +16,6 @@ use rebound_engine::{Answer, ChoiceName, Decided, Schedule, Time};
 use rebound_sim::results::{CheckId, RunReport, Same};
 use rebound_sim::trace::NoTrace;
 use rebound_view::{StoryLine, choice_in_words};
-use serde_json::Value;
 
 pub use report::{
     CauseReport, ChoiceAblation, CurvePoint, DecisiveInterval, StepAblation, differ_significantly,
@@ -126,11 +125,7 @@ fn ablate_steps(
     variations: &VariationRunner,
     decided: &[Decided],
 ) -> Result<Vec<StepAblation>, Error> {
-    let written = variations
-        .plan
-        .written
-        .get("timeline")
-        .and_then(Value::as_array);
+    let written = variations.plan.written["timeline"].as_array();
     let written = written.into_iter().flatten().map(describe_step);
     let steps = written
         .enumerate()

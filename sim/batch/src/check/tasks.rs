@@ -105,14 +105,7 @@ pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
-        let is_json = path
-            .extension()
-            .is_some_and(|extension| extension == "json");
-        if is_json
-            && path
-                .file_name()
-                .is_some_and(|name| name != "regressions.json")
-        {
+        if path.extension() == Some("json".as_ref()) && !path.ends_with("regressions.json") {
             found.push(path);
         }
     }

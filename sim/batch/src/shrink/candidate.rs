@@ -45,6 +45,11 @@ pub(super) struct SizeLimit {
     pub commands: u64,
 }
 
+/// Returns the elements of the array `field` of `object`, or none if it is missing.
+pub(super) fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
+    object[field].as_array().map_or(&[], Vec::as_slice)
+}
+
 /// The cost of building a world, in events of equal duration.
 const WORLD_COST: u64 = 1_000;
 

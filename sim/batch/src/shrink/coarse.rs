@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::edits::{ChoiceSet, Edit, limited};
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, list};
 use super::search::Shrinker;
 
 /// The client that a finding concerns, and its command.
@@ -169,21 +169,16 @@ pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<Edit> {
 /// Replaces a group with one of its clients that has a non-default choice.
 pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
     const TRIED: usize = 8;
-    let groups = best.scenario.get("clients").and_then(Value::as_array);
+
     let mut edits = Vec::new();
-    for (index, group) in groups.into_iter().flatten().enumerate() {
+    for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
         let Some(name) = group.get("name").and_then(Value::as_str) else {
             continue;
         };
         let of_group = format!("{name}/");
-        let subjects = best
-            .choices
-            .choices
-            .keys()
-            .map(|name| client_of(&name.subject));
-        let clients: BTreeSet<&str> = subjects
-            .filter(|client| client.starts_with(&of_group))
-            .collect();
+        let names = best.choices.choices.keys();
+        let mut clients: BTreeSet<&str> = names.map(|name| client_of(&name.subject)).collect();
+        clients.retain(|client| client.starts_with(&of_group));
         for client in clients.into_iter().take(TRIED) {
             let mut scenario = best.scenario.clone();
             let several = scenario["clients"][index].as_object_mut();
@@ -205,13 +200,8 @@ pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec
     for group in groups.into_iter().flatten() {
         group["workload"]["mix"] = json!({"set": 1});
     }
-    let arrivals = recorded
-        .choices
-        .iter()
-        .filter(|(name, _)| name.what == "arrival");
-    let arrivals = arrivals
-        .map(|(name, answer)| (name.clone(), *answer))
-        .collect();
+    let mut arrivals = recorded.clone();
+    arrivals.choices.retain(|name, _| name.what == "arrival");
     let choices = [Arc::default(), Arc::new(arrivals)];
     let run = |choices: &Arc<Schedule>, scenario: &Value| {
         Edit::Run(Candidate {
@@ -247,11 +237,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
         .iter()
         .flat_map(|at| after.map(|after| at.since(Time::ZERO) + after));
     let at = |instant: Duration| {
-        let nodes = scenario
-            .get("nodes")
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten();
+        let nodes = list(scenario, "nodes").iter();
         let clients = nodes.enumerate().map(|(place, node)| {
             let mut client = one.clone();
             client["name"] = json!(format!("at-{place}"));
@@ -279,11 +265,7 @@ pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<Edit> {
         before.into_iter().chain(after)
     });
     let around: BTreeSet<Duration> = around.collect();
-    let groups = best
-        .scenario
-        .get("clients")
-        .and_then(Value::as_array)
-        .map_or(0, Vec::len);
+    let groups = list(&best.scenario, "clients").len();
     let later = |group: usize, at: &Duration| {
         let mut scenario = best.scenario.clone();
         scenario["clients"][group]["arrive"] = json!(at);
@@ -299,15 +281,11 @@ pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
         return Vec::new();
     }
     let choices = Arc::new(ChoiceSet::Kind("kind".to_owned()).without(&best.choices));
-    let groups = best.scenario.get("clients").and_then(Value::as_array);
+
     let mut edits = Vec::new();
-    for (index, group) in groups.into_iter().flatten().enumerate() {
-        let mix = group
-            .get("workload")
-            .and_then(|workload| workload.get("mix"));
-        let kinds = mix
-            .and_then(Value::as_object)
-            .map(|mix| mix.keys().cloned().collect());
+    for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
+        let mix = group["workload"]["mix"].as_object();
+        let kinds = mix.map(|mix| mix.keys().cloned().collect());
         for kind in kinds.unwrap_or_else(|| vec!["get".to_owned(), "set".to_owned()]) {
             let mut scenario = best.scenario.clone();
             scenario["clients"][index]["workload"]["mix"] = json!({kind: 1});
@@ -430,11 +408,7 @@ pub(super) fn fix_random_faults(scenario: &Value, plan: &Plan, seed: u64) -> Opt
     let may = scenario.get("faults")?.get("may")?.as_array()?;
     let mut sure = scenario.clone();
     sure.as_object_mut()?.remove("faults");
-    let mut steps = sure
-        .get("timeline")
-        .and_then(Value::as_array)
-        .cloned()
-        .unwrap_or_default();
+    let mut steps = list(&sure, "timeline").to_vec();
     for (fault, drawn) in may.iter().zip(drawn_faults(plan, seed)) {
         if !drawn.happens {
             continue;

@@ -8,7 +8,7 @@ use rebound_engine::{ChoiceName, Duration, Schedule};
 use rebound_generate::parts::{JsonPath, PathSegment, at, places, with, without};
 use serde_json::{Map, Value, json};
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, list};
 
 /// A change to a candidate.
 #[derive(Clone, Debug)]
@@ -145,8 +145,8 @@ pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
 /// Adds the limits that the scenario lacks: an earlier end, and a number of commands per client.
 pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
     let mut edits = phases(&best.scenario);
-    let groups = best.scenario.get("clients").and_then(Value::as_array);
-    for (index, group) in groups.into_iter().flatten().enumerate() {
+
+    for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
         let workload = group.get("workload").and_then(Value::as_object);
         if workload.is_none_or(|workload| !workload.contains_key("commands")) {
             for commands in [1, 2, 5, 20, 100] {

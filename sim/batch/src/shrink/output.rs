@@ -4,7 +4,7 @@ use rebound_sim::results::Same;
 use rebound_view::choice_in_words;
 use serde_json::{Value, json};
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
@@ -51,14 +51,7 @@ pub(super) fn scenario(run: &Candidate, same: &Same, case: &RunSpec) -> Value {
 }
 
 fn description(run: &Candidate, same: &Same) -> String {
-    let list = |name: &str| {
-        run.scenario
-            .get(name)
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten()
-    };
-    let steps = list("timeline").map(describe_step);
+    let steps = list(&run.scenario, "timeline").iter().map(describe_step);
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| choice_in_words(name, *answer));
     let sentences: Vec<String> = steps
@@ -102,10 +95,7 @@ pub(crate) fn describe_step(item: &Value) -> String {
     let after = item.get("after").map_or(String::new(), |after| {
         format!(" and {} passed", text(after))
     });
-    let action = item
-        .get("do")
-        .and_then(Value::as_object)
-        .and_then(|action| action.iter().next());
+    let action = item["do"].as_object().and_then(|all| all.iter().next());
     let Some((kind, fields)) = action else {
         return when;
     };

@@ -3,9 +3,8 @@
 use rebound_sim::results::RunReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, list};
 
 /// The size of a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -27,13 +26,12 @@ pub struct RunSize {
 
 /// Returns the size of a candidate, given its report.
 pub(super) fn of(run: &Candidate, report: &RunReport) -> RunSize {
-    let length = |list: Option<&Value>| list.and_then(Value::as_array).map_or(0, Vec::len) as u64;
     let scenario = &run.scenario;
-    let may = scenario.get("faults").and_then(|faults| faults.get("may"));
+    let faults = list(&scenario["faults"], "may");
     RunSize {
         clients: report.clients.total,
-        nodes: length(scenario.get("nodes")),
-        steps: length(scenario.get("timeline")) + length(may),
+        nodes: list(scenario, "nodes").len() as u64,
+        steps: (list(scenario, "timeline").len() + faults.len()) as u64,
         choices: run.choices.choices.len() as u64,
         commands: report.commands.issued,
         events: report.events,
