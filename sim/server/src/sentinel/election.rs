@@ -1,4 +1,4 @@
-//! Whether the primary is down for enough Sentinels, and which of them may replace it.
+//! Agreement that the primary is down (`ODOWN`), and the election of a leader to replace it.
 
 use super::interface::{ConnSlot, Context};
 use super::monitor::Mark;
@@ -8,22 +8,22 @@ use super::{Sentinel, longer_ago};
 use crate::valkey::Command;
 use rebound_engine::{Calm, Duration, Time};
 
-/// A vote, Sentinel's own or another's, with what the other has said of the primary.
+/// A Sentinel's latest vote and, for a peer, its latest report on the primary.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Ballot {
-    /// `leader`: for whom.
+    /// `leader`
     pub(super) leader: Option<SentinelId>,
     /// `leader_epoch`
     pub(super) epoch: u32,
-    /// `SRI_PRIMARY_DOWN`: whether the other finds the primary down.
+    /// `SRI_PRIMARY_DOWN`: the peer considers the primary down.
     pub(super) finds_down: bool,
     /// `last_primary_down_reply_time`
     pub(super) answered_at: Time,
 }
 
 impl Sentinel {
-    /// `sentinelCheckObjectivelyDown`: each counts what the others have said lately, without their
-    /// agreement.
+    /// `sentinelCheckObjectivelyDown`: each Sentinel counts its peers' recent reports on its own.
+    /// There is no consensus.
     pub(super) fn check_objectively_down(&mut self, ctx: &mut Context<'_>) {
         let primary = self.primary_place();
         let down = self.instances[primary].down && self.finding_down() >= self.config.quorum;
@@ -39,14 +39,14 @@ impl Sentinel {
         self.tell(what, Party::Node(self.primary), ctx);
     }
 
-    /// How many find the primary down, if this one does.
+    /// Returns the number of Sentinels that consider the primary down, assuming that this one does.
     pub(super) fn finding_down(&self) -> u32 {
         1 + self.peers().filter(|peer| peer.ballot.finds_down).count() as u32
     }
 
-    /// `sentinelAskPrimaryStateToOtherSentinels`: once a second while the primary is down, and at
-    /// once (`forced`) when a failover begins, then with the wish to be voted for. What was said more
-    /// than five seconds ago is forgotten.
+    /// `sentinelAskPrimaryStateToOtherSentinels`: asks once a second while the primary is down, and
+    /// at once (`forced`) when a failover starts. During a failover the query also requests a vote.
+    /// Replies expire after five seconds.
     pub(super) fn ask_others(&mut self, forced: bool, ctx: &mut Context<'_>) {
         let down = self.instances[self.primary_place()].down;
         let query = Query::IsPrimaryDown {
@@ -87,7 +87,7 @@ impl Sentinel {
         }
     }
 
-    /// An epoch that another has mentioned is taken over if it is higher.
+    /// Adopts a peer's epoch if it is higher.
     pub(super) fn hear_epoch(&mut self, epoch: u32, ctx: &mut Context<'_>) {
         if epoch > self.epoch {
             self.epoch = epoch;
@@ -96,8 +96,8 @@ impl Sentinel {
         }
     }
 
-    /// `sentinelVoteLeader`: one vote in each epoch, for who asks first, whether or not the voter
-    /// finds the primary down. Who votes for another begins no failover of its own for twice
+    /// `sentinelVoteLeader`: the first candidate to ask gets the epoch's vote, even if the voter
+    /// considers the primary up. A Sentinel that votes for another starts no failover for twice
     /// `failover-timeout`.
     pub(super) fn vote_for(
         &mut self,
@@ -119,8 +119,9 @@ impl Sentinel {
         self.vote.leader.map(|leader| Vote { leader, epoch })
     }
 
-    /// `sentinelGetLeader`: who has the votes of most of the Sentinels that this one has ever met,
-    /// and at least of the quorum. It votes itself if it has not: for the favourite, or for itself.
+    /// `sentinelGetLeader`: returns the Sentinel that has the votes of a majority of all known
+    /// Sentinels, and at least the quorum. If this one has not voted yet, it votes for the
+    /// front-runner, or else for itself.
     pub(super) fn leader_of(&mut self, epoch: u32, ctx: &mut Context<'_>) -> Option<SentinelId> {
         let voters = 1 + self.peers().count();
         let favourite = self.favourite();
@@ -141,15 +142,15 @@ impl Sentinel {
         enough.then_some(winner)
     }
 
-    /// How many others have voted for a Sentinel in the present epoch.
+    /// Returns the number of peers that have voted for `candidate` in the current epoch.
     fn votes_for(&self, candidate: SentinelId) -> usize {
         let voted =
             |ballot: &Ballot| ballot.leader == Some(candidate) && ballot.epoch == self.epoch;
         self.peers().filter(|peer| voted(&peer.ballot)).count()
     }
 
-    /// For whom most of the others have voted, and how many. Valkey goes through a hash table, so
-    /// which of several it is there is left to chance.
+    /// Returns the candidate with the most votes from peers, and their number. Valkey iterates over
+    /// a hash table, so it breaks ties arbitrarily.
     fn favourite(&self) -> Option<(SentinelId, usize)> {
         let mut favourite: Option<(SentinelId, usize)> = None;
         for candidate in self.peers().filter_map(|peer| peer.ballot.leader) {
@@ -161,7 +162,8 @@ impl Sentinel {
         favourite
     }
 
-    /// Up to a second from now, so that Sentinels that begin together do not do so again.
+    /// Returns a random time within the next second, so that Sentinels that start a failover
+    /// together do not collide again.
     pub(super) fn later(&self, ctx: &mut Context<'_>) -> Time {
         let most = self.config.timers.max_desync.as_nanos() / 1_000_000;
         let apart = Calm::Always(self.part_of(most));

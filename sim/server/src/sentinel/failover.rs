@@ -1,5 +1,4 @@
-//! A failover: who is to be promoted, how, and what follows (`sentinelFailoverStateMachine`, 8.0.1 and
-//! 9.0.5).
+//! Sentinel's failover state machine (`sentinelFailoverStateMachine`, 8.0.1 and 9.0.5).
 
 use std::cmp::Reverse;
 
@@ -31,32 +30,33 @@ enum Stage {
     /// No failover.
     #[default]
     None,
-    /// To be elected.
+    /// Waiting to be elected leader.
     WaitStart,
-    /// To select a replica.
+    /// About to select a replica.
     SelectReplica,
-    /// To tell the replica, or the primary (`SEND_REPLICAOF_NOONE`).
+    /// About to send `REPLICAOF NO ONE` to the replica, or `FAILOVER` to the primary
+    /// (`SEND_REPLICAOF_NOONE`).
     SendOrder,
-    /// Until INFO of the selected replica says that it is a primary.
+    /// Waiting for the selected replica's INFO to report that it is a primary.
     WaitPromotion,
-    /// The other replicas are pointed to it.
+    /// Pointing the other replicas to the promoted one.
     ReconfReplicas,
-    /// The promoted replica is to take the primary's place in the table.
+    /// About to replace the primary with the promoted replica in the instance table.
     UpdateConfig,
 }
 
-/// The failover in progress, and what is remembered of the last one.
+/// The failover in progress, or what remains of the last one.
 #[derive(Debug, Default)]
 pub(super) struct Failover {
     stage: Stage,
     /// `failover_state_change_time`
     since: Time,
-    /// `failover_start_time`; none if the next may start at once.
+    /// `failover_start_time`, or `None` if the next failover may start at once.
     pub(super) started: Option<Time>,
     /// `failover_epoch`
     pub(super) epoch: u32,
     pub(super) way: Way,
-    /// `SRI_FORCE_FAILOVER`: an operator has asked for it, and nobody else.
+    /// `SRI_FORCE_FAILOVER`: an operator asked for the failover, so it needs no election.
     forced: bool,
     /// `promoted_replica`
     pub(super) promoted: Option<NodeId>,
@@ -73,46 +73,46 @@ impl Failover {
         self.stage != Stage::None
     }
 
-    /// Whether the primary is told to hand over, or has been, and no replica is promoted yet.
+    /// Returns whether a coordinated failover is running and has not promoted a replica yet.
     pub(super) fn is_coordinating(&self) -> bool {
         self.way == Way::Coordinated
             && (Stage::WaitStart..=Stage::WaitPromotion).contains(&self.stage)
     }
 
-    /// Whether the promoted replica is to take the primary's place.
     pub(super) fn is_to_switch(&self) -> bool {
         self.stage == Stage::UpdateConfig
     }
 
-    /// Whether it has selected this replica.
     pub(super) fn has_chosen(&self, who: Party) -> bool {
         self.promoted.map(Party::Node) == Some(who)
     }
 
-    /// Whether it waits for this replica to say that it is a primary.
+    /// Returns whether the failover is waiting for this replica to report that it is a primary.
     pub(super) fn waits_for(&self, who: Party) -> bool {
         self.stage == Stage::WaitPromotion && self.has_chosen(who)
     }
 
-    /// The promoted replica, once it has said so.
+    /// Returns the promoted replica, once it has reported that it is a primary.
     pub(super) fn replaced_by(&self) -> Option<NodeId> {
         self.promoted
             .filter(|_| self.stage >= Stage::ReconfReplicas)
     }
 
-    /// The promoted replica has said that it is a primary.
+    /// Records that the promoted replica has reported that it is a primary.
     pub(super) fn succeed(&mut self, now: Time) {
         self.enter(Stage::ReconfReplicas, now);
     }
 }
 
 impl Sentinel {
-    /// `SENTINEL FAILOVER name [COORDINATED]` (`sentinelCommand`). A classic one needs no election. For
-    /// the other the primary counts as down until the next tick looks at it, since others are asked
-    /// for their votes only then; Sentinels that know it do so for both (9.0.0).
+    /// `SENTINEL FAILOVER name [COORDINATED]` (`sentinelCommand`).
+    ///
+    /// A classic failover needs no election. For a coordinated one the primary is marked down until
+    /// the next tick, because peers are asked for votes only while it is down. Releases that can
+    /// coordinate set that mark in both modes (9.0.0).
     pub(super) fn failover_command(&mut self, way: Way, ctx: &mut Context<'_>) {
         if way == Way::Coordinated && !self.config.release.coordinates() {
-            // One argument too many.
+            // Older releases reject the extra argument.
             return;
         }
         let refused = if self.failover.is_under_way() {
@@ -139,8 +139,8 @@ impl Sentinel {
         }
     }
 
-    /// `sentinelStartFailoverIfNeeded`: the primary is down for enough Sentinels, and the last attempt
-    /// began more than twice `failover-timeout` ago.
+    /// `sentinelStartFailoverIfNeeded`: starts a failover if the primary is `ODOWN` and the last
+    /// attempt started more than twice `failover-timeout` ago.
     pub(super) fn start_failover_if_needed(&mut self, ctx: &mut Context<'_>) -> bool {
         let pause = self.config.failover_timeout.times(2);
         let lately =
@@ -165,7 +165,7 @@ impl Sentinel {
         self.failover.started = Some(self.later(ctx));
     }
 
-    /// One step of the state machine, in each tick.
+    /// Runs one step of the state machine. Called in every tick.
     pub(super) fn advance_failover(&mut self, ctx: &mut Context<'_>) {
         match self.failover.stage {
             Stage::None | Stage::UpdateConfig => {}
@@ -191,7 +191,8 @@ impl Sentinel {
         }
     }
 
-    /// `sentinelFailoverWaitStart`: the time for an election counts from a time that may lie ahead.
+    /// `sentinelFailoverWaitStart`. The election timeout counts from the desynchronised start time,
+    /// which may be in the future.
     fn wait_for_election(&mut self, ctx: &mut Context<'_>) {
         let elected = self.leader_of(self.failover.epoch, ctx) == Some(self.id);
         let primary = Party::Node(self.primary);
@@ -223,7 +224,8 @@ impl Sentinel {
         }
     }
 
-    /// `sentinelFailoverSendFailover`: with what is left of `failover-timeout`, a second at least.
+    /// `sentinelFailoverSendFailover`: sends `FAILOVER` with the rest of `failover-timeout`, which
+    /// must be at least a second.
     fn order_failover(&mut self, ctx: &mut Context<'_>) {
         let Some((_, node)) = self.promoted_place() else {
             return;
@@ -246,8 +248,8 @@ impl Sentinel {
         Some((self.place(Party::Node(node))?, node))
     }
 
-    /// `sentinelAbortFailover`: Sentinel forgets it. It tells nobody, not even a primary that it
-    /// has told to hand over.
+    /// `sentinelAbortFailover` only resets Sentinel's state. It notifies no node, not even a
+    /// primary to which it has sent `FAILOVER`.
     fn give_up(&mut self, why: Note, ctx: &mut Context<'_>) {
         self.tell(why, Party::Node(self.primary), ctx);
         self.failover.promoted = None;
@@ -256,10 +258,11 @@ impl Sentinel {
         self.failover.enter(Stage::None, ctx.now);
     }
 
-    /// `sentinelSelectReplica`: of the replicas that answer, have told of themselves lately and have
-    /// not been without their primary for long, the one with the lowest priority, then the highest
-    /// offset, then the lowest run id. Who has begun to watch long after the primary died takes all
-    /// links for broken too long.
+    /// `sentinelSelectReplica`. A replica is eligible if it is reachable, its INFO is recent, and
+    /// its link has not been down for long. The lowest priority wins, then the highest offset, then
+    /// the lowest run ID.
+    ///
+    /// A Sentinel that starts long after the primary died finds every link down for too long.
     fn select_replica(&self, now: Time) -> Option<NodeId> {
         let primary = &self.instances[self.primary_place()];
         let down_since = primary.down_at.filter(|_| primary.down);
@@ -288,14 +291,15 @@ impl Sentinel {
         }
     }
 
-    /// Whether an instance is a replica that is to follow the promoted one.
+    /// Returns whether `instance` is a replica that must be pointed to the promoted one.
     fn is_to_follow(&self, instance: &Instance) -> bool {
         let primary = Party::Node(self.primary);
         let who = instance.who;
         !instance.is_sentinel() && who != primary && !self.failover.has_chosen(who)
     }
 
-    /// `sentinelFailoverReconfNextReplica`: tells the other replicas, `parallel-syncs` at a time.
+    /// `sentinelFailoverReconfNextReplica`: reconfigures the other replicas, `parallel-syncs` at a
+    /// time.
     fn reconfigure_replicas(&mut self, ctx: &mut Context<'_>) {
         let Some(promoted) = self.failover.promoted else {
             return;
@@ -332,8 +336,8 @@ impl Sentinel {
         self.detect_end(promoted, ctx);
     }
 
-    /// `sentinelFailoverDetectEnd`: all reachable replicas have followed, or `failover-timeout`
-    /// has passed; then the rest get their orders without waiting for them.
+    /// `sentinelFailoverDetectEnd`: the failover ends when all reachable replicas are reconfigured,
+    /// or after `failover-timeout`. The remaining replicas then get a best-effort `REPLICAOF`.
     fn detect_end(&mut self, promoted: NodeId, ctx: &mut Context<'_>) {
         let promoted_down = self.place(Party::Node(promoted));
         if promoted_down.is_some_and(|place| self.instances[place].down) {

@@ -1,4 +1,4 @@
-//! Hello messages: how Sentinels meet, and how they learn of a new primary.
+//! Hello messages, by which Sentinels discover each other and learn of a new primary.
 
 use super::instance::Instance;
 use super::interface::Context;
@@ -9,8 +9,8 @@ use super::{Sentinel, role_of};
 use crate::valkey::{Command, NodeId};
 
 impl Sentinel {
-    /// `sentinelGetCurrentPrimaryAddress`: the promoted replica as soon as it says that it is a
-    /// primary.
+    /// `sentinelGetCurrentPrimaryAddress`: returns the promoted replica as soon as it reports that
+    /// it is a primary.
     pub(super) fn current_primary(&self) -> NodeId {
         self.failover.replaced_by().unwrap_or(self.primary)
     }
@@ -26,15 +26,15 @@ impl Sentinel {
         self.send(place, Mark::Hello, Command::Hello(hello), ctx);
     }
 
-    /// `sentinelForceHelloUpdateForPrimary`: everybody is told in the next tick.
+    /// `sentinelForceHelloUpdateForPrimary`: makes the next tick send a hello to every instance.
     pub(super) fn say_hello_soon(&mut self) {
         for instance in &mut self.instances {
             instance.published_at = None;
         }
     }
 
-    /// `sentinelProcessHelloMessage`: an unknown sender is a new Sentinel, a higher epoch is taken
-    /// over, and so is a primary with a higher `config_epoch`. In TILT, too.
+    /// `sentinelProcessHelloMessage`: adds an unknown sender, and adopts a higher epoch or a
+    /// primary with a higher `config_epoch`. This also runs in TILT.
     pub(super) fn hear_hello(&mut self, hello: Hello, ctx: &mut Context<'_>) {
         if hello.from == self.id {
             return;
@@ -53,7 +53,7 @@ impl Sentinel {
         }
     }
 
-    /// Takes somebody new into its table.
+    /// Adds a newly discovered replica or Sentinel to the instance table.
     pub(super) fn take_in(&mut self, who: Party, met: Note, ctx: &mut Context<'_>) {
         let mut instance = Instance::new(who);
         instance.meet(role_of(who, self.primary), ctx.now);

@@ -1,5 +1,4 @@
-//! What Sentinel reads in INFO, and what it does about it (`sentinelRefreshInstanceInfo`, 8.0.1 and
-//! 9.0.5).
+//! Sentinel's handling of INFO replies (`sentinelRefreshInstanceInfo`, 8.0.1 and 9.0.5).
 
 use super::failover::Way;
 use super::instance::Reconf;
@@ -11,7 +10,7 @@ use crate::valkey::{AddressBook, FailoverState, LinkState, Reply, Role};
 use rebound_engine::Time;
 
 impl Sentinel {
-    /// Another process answers than the last time.
+    /// Detects a restart by a change of `run_id`.
     fn notice_reboot(&mut self, place: usize, run_id: u32, ctx: &mut Context<'_>) {
         let limited = self.is_primary(place) && self.config.reboot_down_after.is_some();
         let instance = &mut self.instances[place];
@@ -24,7 +23,7 @@ impl Sentinel {
         }
     }
 
-    /// Takes in what a node says of itself, and acts on it, but not in TILT.
+    /// Updates an instance from its INFO reply and, unless in TILT, acts on it.
     pub(super) fn refresh(&mut self, place: usize, info: Reply, ctx: &mut Context<'_>) {
         let Reply::Info {
             belief,
@@ -70,7 +69,7 @@ impl Sentinel {
             }
         }
         if self.tilt.is_some() || self.is_primary(place) {
-            // A primary that calls itself a replica is found down if it goes on.
+            // `check_subjectively_down` handles a primary that keeps reporting the replica role.
             return;
         }
         match belief.role {
@@ -85,8 +84,8 @@ impl Sentinel {
         }
     }
 
-    /// The replica that was to be promoted says that it is a primary: all others are told at once,
-    /// with the epoch of the election (`config_epoch`).
+    /// Handles the selected replica's report that it is a primary. The election's epoch becomes the
+    /// `config_epoch`, and is announced at once.
     fn promoted(&mut self, place: usize, ctx: &mut Context<'_>) {
         self.config_epoch = self.failover.epoch;
         self.failover.succeed(ctx.now);
@@ -103,8 +102,7 @@ impl Sentinel {
         }
     }
 
-    /// A replica that calls itself a primary, for four times the period of hello messages, is made
-    /// a replica again.
+    /// Demotes a known replica that has reported the primary role for four hello periods.
     fn convert(&mut self, place: usize, ctx: &mut Context<'_>) {
         let wait = self.config.timers.publish_period.times(4);
         let instance = &self.instances[place];
@@ -119,8 +117,8 @@ impl Sentinel {
         }
     }
 
-    /// A replica that has been stuck in a failover, or has followed another node, for
-    /// `failover-timeout`, is pointed to the primary; the former since 9.0.
+    /// Points a replica back to the primary if it has followed another node for `failover-timeout`.
+    /// Since 9.0 this also applies to a replica that is stuck in a failover.
     fn fix(&mut self, place: usize, ctx: &mut Context<'_>) {
         let wait = self.config.failover_timeout;
         let instance = &self.instances[place];
@@ -138,7 +136,7 @@ impl Sentinel {
         }
     }
 
-    /// Whether a replica that was pointed to the new primary has reached it.
+    /// Tracks the progress of a replica that was pointed to the new primary.
     fn note_reconfiguration(&mut self, place: usize, link: LinkState, ctx: &mut Context<'_>) {
         let target = self.failover.promoted.map(AddressBook::of);
         let instance = &mut self.instances[place];

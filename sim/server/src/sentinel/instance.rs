@@ -1,5 +1,4 @@
-//! What Sentinel knows of a node or of another Sentinel (`sentinelValkeyInstance` and its
-//! `instanceLink`).
+//! Sentinel's state for a monitored node or peer (`sentinelValkeyInstance` and its `instanceLink`).
 
 use super::election::Ballot;
 use super::interface::ConnSlot;
@@ -7,20 +6,19 @@ use super::talk::Party;
 use crate::valkey::{Addr, Request, Role};
 use rebound_engine::{Duration, Time};
 
-/// A connection that Sentinel has opened.
+/// The state of an outgoing connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum Link {
-    /// None.
     #[default]
     Closed,
-    /// Being opened since then.
+    /// Connecting since this time.
     Dialling(Time),
-    /// Open; dialled then.
+    /// Established. The time is when connecting started.
     Open(Time),
 }
 
 impl Link {
-    /// When it was dialled, if it was.
+    /// Returns the time when connecting started.
     pub(super) fn dialled_at(self) -> Option<Time> {
         match self {
             Link::Closed => None,
@@ -29,59 +27,59 @@ impl Link {
     }
 }
 
-/// How far a replica has been pointed to the new primary (`SRI_RECONF_…`).
+/// A replica's progress in switching to the new primary (`SRI_RECONF_…`).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum Reconf {
-    /// Not at all.
+    /// No `REPLICAOF` has been sent.
     #[default]
     No,
-    /// It was told, then.
+    /// `REPLICAOF` was sent at this time.
     Sent(Time),
-    /// It says that the new primary is its own.
+    /// The replica reports the new primary.
     InProgress,
-    /// It is connected to it, or has been given up.
+    /// The replica's link is up, or its reconfiguration has timed out.
     Done,
 }
 
-/// A node or another Sentinel, as Sentinel sees it.
+/// A monitored node or a peer Sentinel.
 #[derive(Debug)]
 pub(super) struct Instance {
     pub(super) who: Party,
     pub(super) commands: Link,
-    /// Only to nodes.
+    /// Always closed for a Sentinel.
     pub(super) subscription: Link,
-    /// Requests that are sent as soon as the connection for commands is there.
+    /// Requests that wait for the command connection.
     pub(super) queued: Vec<Request>,
     /// Requests that have no reply yet (`pending_commands`).
     pub(super) pending: u32,
     /// `last_reconn_time`
     pub(super) dialled_at: Option<Time>,
-    /// `act_ping_time`: when the PING was sent that has no reply yet.
+    /// `act_ping_time`: the send time of the oldest unanswered PING.
     pub(super) ping_since: Option<Time>,
     /// `last_ping_time`
     pub(super) pinged_at: Option<Time>,
-    /// `last_pong_time`: the last reply to PING, whatever it was.
+    /// `last_pong_time`: the last reply to PING, including errors.
     pub(super) pong_at: Time,
-    /// `last_avail_time`: the last good reply to PING.
+    /// `last_avail_time`: the last acceptable reply to PING.
     pub(super) available_at: Time,
     /// `pc_last_activity`
     pub(super) heard_at: Option<Time>,
-    /// `last_pub_time`; none if a hello message is due whenever that was.
+    /// `last_pub_time`, or `None` to force a hello message.
     pub(super) published_at: Option<Time>,
     /// `info_refresh`
     pub(super) info_at: Option<Time>,
-    /// When INFO and a hello message are due because of what was before the run.
+    /// Deadlines for the first INFO and hello of a Sentinel that was running before time zero.
     pub(super) info_by: Option<Time>,
     pub(super) hello_by: Option<Time>,
     /// `runid`
     pub(super) run_id: Option<u32>,
-    /// `SRI_PRIMARY_REBOOT`: when the primary was seen to have been started again, until it
-    /// answers `PONG`.
+    /// `SRI_PRIMARY_REBOOT`: the time when the primary's restart was detected. `PONG` clears it.
     pub(super) rebooted_at: Option<Time>,
-    /// `role_reported`, and since when.
+    /// `role_reported`, and the time of its last change.
     pub(super) role: Role,
     pub(super) role_since: Time,
-    /// `replica_primary_host` and port, and since when (`replica_conf_change_time`).
+    /// `replica_primary_host` and port, and the time of their last change
+    /// (`replica_conf_change_time`).
     pub(super) follows: Option<Addr>,
     pub(super) follows_since: Time,
     /// `primary_link_down_time`, in seconds.
@@ -90,15 +88,15 @@ pub(super) struct Instance {
     pub(super) priority: u32,
     /// `replica_repl_offset`
     pub(super) offset: u64,
-    /// Whether it reports a failover (`monitored_instance_failover_state`), and since when it has
-    /// or has not.
+    /// The node reports a failover (`monitored_instance_failover_state`). The time is that of the
+    /// last change.
     pub(super) failing_over: bool,
     pub(super) failing_over_since: Time,
-    /// `SRI_S_DOWN`, and when that was last set (`s_down_since_time`).
+    /// `SRI_S_DOWN`, and the time when it was last set (`s_down_since_time`).
     pub(super) down: bool,
     pub(super) down_at: Option<Time>,
     pub(super) reconf: Reconf,
-    /// What another Sentinel has said of the primary.
+    /// A peer's vote and its report on the primary.
     pub(super) ballot: Ballot,
 }
 
@@ -138,8 +136,8 @@ impl Instance {
         }
     }
 
-    /// Takes it into the table as `role` (`createSentinelValkeyInstance`, `createInstanceLink`): who
-    /// never answers is down `down-after` from now.
+    /// Resets the instance as newly discovered (`createSentinelValkeyInstance`,
+    /// `createInstanceLink`). If it never replies, it is down after `down-after`.
     pub(super) fn meet(&mut self, role: Role, now: Time) {
         *self = Instance {
             ping_since: Some(now),
@@ -162,12 +160,12 @@ impl Instance {
         matches!(self.who, Party::Sentinel(_))
     }
 
-    /// Whether no connection is missing (`link->disconnected`). One that is being made counts.
+    /// The inverse of `link->disconnected`. A connection that is still being established counts.
     pub(super) fn is_connected(&self) -> bool {
         self.commands != Link::Closed && (self.is_sentinel() || self.subscription != Link::Closed)
     }
 
-    /// A connection is gone, with all that waited for it.
+    /// Marks a connection closed and drops its pending requests.
     pub(super) fn lost(&mut self, slot: ConnSlot) {
         if slot.is_subscription() {
             self.subscription = Link::Closed;
@@ -178,13 +176,14 @@ impl Instance {
         }
     }
 
-    /// PING is sent, or will be as soon as the connection is there (`sentinelSendPing`).
+    /// Records a PING that is sent or queued (`sentinelSendPing`).
     pub(super) fn note_ping(&mut self, now: Time) {
         self.pinged_at = Some(now);
         self.ping_since.get_or_insert(now);
     }
 
-    /// `sentinelValkeyInstanceNoDownFor`: not found down within the last `span`.
+    /// `sentinelValkeyInstanceNoDownFor`: returns whether it was not marked down in the last
+    /// `span`.
     pub(super) fn not_down_for(&self, now: Time, span: Duration) -> bool {
         self.down_at.is_none_or(|at| now.since(at) > span)
     }

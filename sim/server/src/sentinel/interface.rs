@@ -1,4 +1,4 @@
-//! What goes into Sentinel and what comes out.
+//! Sentinel's inputs, effects and context.
 
 use super::failover::Way;
 use super::note::Note;
@@ -6,16 +6,17 @@ use super::talk::{Hellos, Party, SentinelId};
 use crate::valkey::{NodeId, ParticularsLog, Reply, Request, Tag};
 use rebound_engine::{Chooser, Duration, StreamId, Time};
 
-/// One of the connections that Sentinel opens: two to each node (`instanceLink`), one for commands
-/// and one for the subscription, and one to each other Sentinel.
+/// An outgoing connection (`instanceLink`). Sentinel opens a command connection to every instance,
+/// and a subscription to every node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ConnSlot(pub u32);
 
 impl ConnSlot {
-    /// The first of those to Sentinels; there are 16 nodes at most.
+    /// The first slot of a connection to a Sentinel. There are at most 16 nodes, with two slots
+    /// each.
     const SENTINELS: u32 = 32;
 
-    /// The connection for commands.
+    /// Returns the command connection to an instance.
     pub const fn commands(who: Party) -> ConnSlot {
         match who {
             Party::Node(node) => ConnSlot(node.0 as u32 * 2),
@@ -23,12 +24,12 @@ impl ConnSlot {
         }
     }
 
-    /// The connection on which it hears hello messages.
+    /// Returns the connection that subscribes to hello messages.
     pub(crate) const fn subscription(who: Party) -> ConnSlot {
         ConnSlot(ConnSlot::commands(who).0 + 1)
     }
 
-    /// To whom it leads.
+    /// Returns the instance at the other end.
     pub const fn who(self) -> Party {
         match self.0.checked_sub(ConnSlot::SENTINELS) {
             None => Party::Node(NodeId((self.0 / 2) as u16)),
@@ -36,17 +37,16 @@ impl ConnSlot {
         }
     }
 
-    /// Whether it is a subscription's.
     pub(crate) const fn is_subscription(self) -> bool {
         self.0 % 2 == 1
     }
 }
 
-/// One of the connections that others have opened to Sentinel, by the driver's numbering.
+/// An incoming connection, numbered by the driver.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct PeerSlot(pub u32);
 
-/// What an operator says to Sentinel.
+/// An operator command for Sentinel.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum SentinelCommand {
     /// `SENTINEL FAILOVER name [COORDINATED]`
@@ -55,28 +55,28 @@ pub enum SentinelCommand {
     Reset,
 }
 
-/// What reaches Sentinel.
+/// An input to Sentinel.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// The process starts.
     Start,
-    /// The time that it asked for last has come.
+    /// The timer set by [`Effect::WakeAt`] fires.
     Wake,
-    /// An operator's command, on its own machine.
+    /// An operator command, sent from Sentinel's own host.
     Command(SentinelCommand),
     /// A connection attempt succeeded.
     Connected(ConnSlot),
-    /// A connection attempt failed, or a connection is over; the slot is free.
+    /// A connection attempt failed, or a connection closed. The slot is free again.
     Disconnected(ConnSlot),
-    /// A reply, with its request's mark, or a message of the subscription.
+    /// A reply with its request's tag, or a message on the subscription.
     Reply(ConnSlot, Tag, Reply),
-    /// Another Sentinel or a client asks something.
+    /// A request from another Sentinel or a client.
     Request(PeerSlot, Request),
-    /// It has closed the connection on which it asked; the slot is free.
+    /// The peer closed an incoming connection. The slot is free again.
     Left(PeerSlot),
 }
 
-/// What Sentinel wants done.
+/// An action that Sentinel asks its driver to perform.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Open this connection.
@@ -85,41 +85,41 @@ pub enum Effect {
     Send(ConnSlot, Request),
     /// Close a connection, whether it is open or still being opened.
     Close(ConnSlot),
-    /// Answer on a connection that another has opened.
+    /// Reply on an incoming connection.
     Answer(PeerSlot, Tag, Reply),
-    /// Wake me then. There is one wish at a time.
+    /// Deliver [`Input::Wake`] at this time. This replaces any earlier wake-up.
     WakeAt(Time),
-    /// Write the configuration file, which takes so long. Whatever else it wants is done afterwards.
+    /// Write the configuration file, which takes this long. The other effects follow the write.
     Write(Duration),
-    /// Note this down.
+    /// Record a trace event.
     Note {
-        /// What.
+        /// The kind of event.
         what: Note,
-        /// About whom.
+        /// The instance that the event concerns.
         about: Party,
-        /// Its `current_epoch`.
+        /// Sentinel's `current_epoch`.
         epoch: u32,
     },
-    /// The process dies of a defect.
+    /// The process crashes because of a bug in its release.
     Die,
 }
 
-/// What Sentinel may use while it handles an input.
+/// The environment in which Sentinel handles an input.
 pub struct Context<'a> {
-    /// The present.
+    /// The current virtual time.
     pub now: Time,
-    /// Answers questions of chance, on Sentinel's own streams.
+    /// The source of random choices, used with the streams below.
     pub chooser: &'a mut Chooser,
-    /// When it ticks.
+    /// The random stream for tick times.
     pub tick_stream: StreamId,
-    /// How far the beginnings of failovers are shifted.
+    /// The random stream that desynchronises failover start times.
     pub desync_stream: StreamId,
-    /// How long its disk takes.
+    /// The random stream for disk latency.
     pub disk_stream: StreamId,
-    /// What nodes have said of themselves in `INFO`.
+    /// The fields of the nodes' `INFO` replies.
     pub particulars: &'a ParticularsLog,
     /// Hello messages in transit.
     pub hellos: &'a mut Hellos,
-    /// What Sentinel wants done, in order.
+    /// The output buffer for effects, in order.
     pub effects: &'a mut Vec<Effect>,
 }

@@ -1,8 +1,8 @@
-//! Sentinel: processes that watch a primary and its replicas from outside, and replace the primary
-//! when they are told to, or when enough of them find it down (`sentinel.c` of 8.0.1 and 9.0.5).
+//! Valkey Sentinel, as a pure state machine (`sentinel.c` of 8.0.1 and 9.0.5).
 //!
-//! Each is a pure state machine, like servers and clients: requests, replies and wake-ups go in,
-//! commands to nodes and to other Sentinels come out.
+//! Sentinels monitor a primary and its replicas. They fail the primary over on command, or when a
+//! quorum considers it down. Requests, replies and wake-ups go in; commands to nodes and to other
+//! Sentinels come out.
 
 mod election;
 mod failover;
@@ -37,27 +37,27 @@ use self::instance::Instance;
 use crate::valkey::{Interests, NodeId, Role};
 use rebound_engine::{Calm, Distribution, Duration, Time};
 
-/// The channel `__sentinel__:hello`, which no scenario can name.
+/// The channel `__sentinel__:hello`. A scenario cannot name it.
 pub const HELLO: u32 = u32::MAX;
 
 /// All channels on which Sentinels publish their events (`PSUBSCRIBE *`).
 pub const EVENTS: u32 = u32::MAX - 1;
 
-/// The port on which it listens (`REDIS_SENTINEL_PORT`).
+/// Sentinel's listening port (`REDIS_SENTINEL_PORT`).
 pub const PORT: u16 = 26379;
 
 /// `SENTINEL_MAX_PENDING_COMMANDS`
 const MAX_PENDING: u32 = 100;
-/// `CONFIG_DEFAULT_HZ`: a tick comes this often, or up to twice as often, drawn anew each time so
-/// that several Sentinels fall out of step (`sentinelTimer`).
+/// `CONFIG_DEFAULT_HZ`. Each tick picks a random rate between this and twice this, which
+/// desynchronises Sentinels (`sentinelTimer`).
 const HZ: u64 = 10;
 
 /// Sentinel's configuration file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SentinelConfig {
-    /// What it can do.
+    /// The release of the Sentinel binary.
     pub release: Release,
-    /// How many Sentinels must find the primary down before one of them may replace it.
+    /// The number of Sentinels that must consider the primary down before a failover can start.
     pub quorum: u32,
     /// `down-after-milliseconds`
     pub down_after: Duration,
@@ -65,12 +65,12 @@ pub struct SentinelConfig {
     pub failover_timeout: Duration,
     /// `parallel-syncs`
     pub parallel_syncs: u32,
-    /// `master-reboot-down-after-period`: how long a primary may load its data after a restart
-    /// before it is down; none for as long as it takes.
+    /// `master-reboot-down-after-period`: the time that a restarted primary may spend loading
+    /// before it is down. `None` means no limit.
     pub reboot_down_after: Option<Duration>,
-    /// How long it takes to write the configuration file, which happens at every change.
+    /// The time to rewrite the configuration file, which happens at every change.
     pub config_write: Distribution,
-    /// What no file says.
+    /// The built-in periods and timeouts, which the file cannot set.
     pub timers: Timers,
 }
 
@@ -89,40 +89,40 @@ impl Default for SentinelConfig {
     }
 }
 
-/// A Sentinel.
+/// The state machine of one Sentinel process.
 #[derive(Debug)]
 pub struct Sentinel {
     id: SentinelId,
     config: SentinelConfig,
-    /// The primary of its configuration file at first.
+    /// The primary in the initial configuration file.
     configured: NodeId,
-    /// Whom else that file names (`known-replica`, `known-sentinel`). If it names nobody, Sentinel is new.
+    /// The file's `known-replica` and `known-sentinel` lines. A new Sentinel has none.
     known: Vec<Party>,
-    /// What it takes for the primary.
+    /// The node that this Sentinel considers the primary.
     primary: NodeId,
-    /// `config_epoch` of what it takes for the primary.
+    /// The primary's `config_epoch`.
     config_epoch: u32,
     /// `current_epoch`
     epoch: u32,
-    /// Its own vote about the primary (`leader` and `leader_epoch`).
+    /// This Sentinel's own vote (`leader` and `leader_epoch`).
     vote: Ballot,
-    /// The nodes and the other Sentinels that it watches.
+    /// The monitored nodes and the peer Sentinels.
     instances: Vec<Instance>,
-    /// The places of the instances in the order in which its hash tables give them.
+    /// Indices into `instances`, in the iteration order of Valkey's hash tables.
     order: Vec<usize>,
-    /// Whether enough Sentinels find the primary down (`SRI_O_DOWN`).
+    /// `SRI_O_DOWN`: a quorum considers the primary down.
     objectively_down: bool,
     failover: Failover,
-    /// When it entered TILT, if it is there.
+    /// The start of TILT mode, while it lasts.
     tilt: Option<Time>,
     /// `previous_time`
     ticked_at: Time,
-    /// Who has subscribed to its events.
+    /// The subscribers to Sentinel's events.
     subscribers: Interests,
 }
 
 impl Sentinel {
-    /// A Sentinel that has not been started. It is to watch `primary`, and has met `known` before.
+    /// Creates a stopped Sentinel that monitors `primary` and already knows the `known` instances.
     pub fn new(
         id: SentinelId,
         config: SentinelConfig,
@@ -150,7 +150,7 @@ impl Sentinel {
         sentinel
     }
 
-    /// Prepares for a new run.
+    /// Restores the initial state for a new run.
     pub fn reset(&mut self) {
         self.primary = self.configured;
         self.config_epoch = 0;
@@ -162,8 +162,8 @@ impl Sentinel {
         self.forget_process();
     }
 
-    /// The process ends. Its configuration file, which it rewrites at every change, keeps whom it
-    /// knows, the epochs, and for which epoch it has voted (`rewriteConfigSentinelOption`).
+    /// Ends the process. The known instances, the epochs and the epoch of the last vote survive in
+    /// the configuration file, which is rewritten at every change (`rewriteConfigSentinelOption`).
     pub fn crash(&mut self) {
         self.primary = self.current_primary();
         self.vote.leader = None;
@@ -176,7 +176,7 @@ impl Sentinel {
             config: _,
             configured: _,
             known: _,
-            // What the configuration file keeps.
+            // Persisted in the configuration file.
             primary: _,
             config_epoch: _,
             epoch: _,
@@ -197,7 +197,7 @@ impl Sentinel {
         subscribers.clear();
     }
 
-    /// Handles an input; what it wants done is in the context then.
+    /// Handles an input and appends the resulting effects to `ctx`.
     pub fn handle(&mut self, input: Input, ctx: &mut Context<'_>) {
         match input {
             Input::Start => {
@@ -229,8 +229,8 @@ impl Sentinel {
         }
     }
 
-    /// The run begins in the middle of a Sentinel's life: when it asks for INFO next, and says hello, is
-    /// left to chance.
+    /// Gives the INFO and hello timers random phases, for a Sentinel that was running before time
+    /// zero.
     fn have_run_before(&mut self, ctx: &mut Context<'_>) {
         let mut part =
             |topic, period: Duration| Duration(ctx.chooser.below(ctx.tick_stream, topic, period.0));
@@ -243,7 +243,8 @@ impl Sentinel {
         }
     }
 
-    /// A part of a period that no other Sentinel has: calmly they are not at it at the same time.
+    /// Returns a phase offset unique to this Sentinel, so that by default no two timers fire
+    /// together.
     fn part_of(&self, period: u64) -> u64 {
         period * u64::from(self.id.0 % 16) / 16
     }
@@ -255,7 +256,8 @@ impl Sentinel {
         }
     }
 
-    /// An instance gets its place in a hash table: whichever, since each process hashes differently.
+    /// Inserts an instance at a random position, because each process seeds its hash tables
+    /// differently.
     fn put_in_order(&mut self, place: usize, ctx: &mut Context<'_>) {
         let turns = self.order.len() as u64 + 1;
         let last = Calm::Always(turns - 1);
@@ -269,7 +271,6 @@ impl Sentinel {
             .position(|instance| instance.who == who)
     }
 
-    /// The place of what it takes for the primary.
     fn primary_place(&self) -> usize {
         self.place(Party::Node(self.primary))
             .expect("the primary is one of those that it watches")
@@ -279,14 +280,14 @@ impl Sentinel {
         self.instances[place].who == Party::Node(self.primary)
     }
 
-    /// The other Sentinels that it has ever met.
+    /// Returns all other Sentinels that this one has ever discovered.
     fn peers(&self) -> impl Iterator<Item = &Instance> {
         self.instances
             .iter()
             .filter(|instance| instance.is_sentinel())
     }
 
-    /// The primary's replicas, as far as it has met them.
+    /// Returns the known replicas.
     fn replicas(&self) -> impl Iterator<Item = &Instance> {
         let primary = Party::Node(self.primary);
         self.instances
@@ -294,14 +295,14 @@ impl Sentinel {
             .filter(move |instance| !instance.is_sentinel() && instance.who != primary)
     }
 
-    /// `sentinelFlushConfig`: nothing else is done until the file is on the disk. Of two Sentinels that
-    /// want to be voted for within that time, each has voted for itself.
+    /// `sentinelFlushConfig` blocks until the file is on disk. If two Sentinels start an election
+    /// within that time, each has voted for itself.
     fn save(&self, ctx: &mut Context<'_>) {
         let takes = (ctx.chooser).sample(ctx.disk_stream, "disk", &self.config.config_write);
         ctx.effects.push(Effect::Write(takes));
     }
 
-    /// Tells its log, and whoever has subscribed to its events (`sentinelEvent`).
+    /// `sentinelEvent`: logs an event and publishes it to subscribers.
     fn tell(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
         self.log(what, about, ctx);
         self.publish(what, about, ctx);
@@ -316,7 +317,7 @@ impl Sentinel {
     }
 }
 
-/// What an instance is in Sentinel's own table, whatever a node says of itself.
+/// Returns an instance's role in Sentinel's table, regardless of the role that it reports.
 fn role_of(who: Party, primary: NodeId) -> Role {
     if who == Party::Node(primary) {
         Role::Primary
@@ -325,7 +326,6 @@ fn role_of(who: Party, primary: NodeId) -> Role {
     }
 }
 
-/// Whether more than `span` has passed since something that has happened.
 fn longer_ago(now: Time, since: Time, span: Duration) -> bool {
     now.since(since) > span
 }

@@ -1,5 +1,5 @@
-//! The timer: connections to nodes and other Sentinels, what is asked of them regularly, and who does
-//! not answer (`sentinelHandleValkeyInstance`, 8.0.1).
+//! Sentinel's timer: reconnection, periodic commands and `SDOWN` detection
+//! (`sentinelHandleValkeyInstance`, 8.0.1).
 
 use super::instance::Link;
 use super::interface::{ConnSlot, Context, Effect};
@@ -9,15 +9,15 @@ use super::{HELLO, HZ, MAX_PENDING, Sentinel, longer_ago};
 use crate::valkey::{Command, ErrorKind, Reply, Request, Role, Tag};
 use rebound_engine::{Duration, Time};
 
-/// What a reply answers.
+/// The kind of a request, carried in its tag to route the reply.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Mark {
-    /// An order; the reply is discarded.
+    /// A command whose reply is discarded.
     Order = 0,
     Ping = 1,
     Info = 2,
     Hello = 3,
-    /// Whether the primary is down, and for whom the other votes.
+    /// `SENTINEL IS-MASTER-DOWN-BY-ADDR`
     Ask = 4,
 }
 
@@ -28,8 +28,8 @@ impl Mark {
 }
 
 impl Sentinel {
-    /// `sentinelTimer`: the primary, then its replicas, then the other Sentinels, then the end of a
-    /// failover.
+    /// `sentinelTimer`: handles the primary, its replicas and the other Sentinels in that order,
+    /// then completes a finished failover.
     pub(super) fn tick(&mut self, ctx: &mut Context<'_>) {
         self.check_tilt(ctx);
         let primary = self.primary_place();
@@ -50,8 +50,7 @@ impl Sentinel {
         ctx.effects.push(Effect::WakeAt(next));
     }
 
-    /// `sentinelCheckTiltCondition`: a process that has not run for two seconds does not trust what
-    /// it sees.
+    /// `sentinelCheckTiltCondition`: a process that has not run for two seconds enters TILT.
     fn check_tilt(&mut self, ctx: &mut Context<'_>) {
         if longer_ago(ctx.now, self.ticked_at, self.config.timers.tilt_trigger) {
             self.tilt = Some(ctx.now);
@@ -60,7 +59,8 @@ impl Sentinel {
         self.ticked_at = ctx.now;
     }
 
-    /// Whether it only watches. TILT ends with the first that is attended to after thirty seconds.
+    /// Returns whether Sentinel is in TILT, where it monitors but does not act. The first call
+    /// after thirty seconds ends TILT.
     fn is_in_tilt(&mut self, ctx: &mut Context<'_>) -> bool {
         let Some(since) = self.tilt else { return false };
         if ctx.now.since(since) < self.config.timers.tilt_period {
@@ -88,8 +88,8 @@ impl Sentinel {
         }
     }
 
-    /// `sentinelReconnectInstance`: once a second at most. What is asked meanwhile waits for the
-    /// connection.
+    /// `sentinelReconnectInstance`: reconnects at most once a second. Requests are queued
+    /// meanwhile.
     fn reconnect(&mut self, place: usize, ctx: &mut Context<'_>) {
         let now = ctx.now;
         let instance = &mut self.instances[place];
@@ -115,7 +115,7 @@ impl Sentinel {
         }
     }
 
-    /// A connection is made: what waits for it is sent.
+    /// Marks a connection established and sends its queued requests.
     pub(super) fn connected(&mut self, slot: ConnSlot, ctx: &mut Context<'_>) {
         let Some(place) = self.place(slot.who()) else {
             return;
@@ -180,14 +180,14 @@ impl Sentinel {
         }
     }
 
-    /// Whether PUBLISH would wait for the end of a pause of writes, and PING behind it. Before
-    /// 9.0 Sentinel does not think of that (PR 1292).
+    /// Returns whether a write pause would postpone PUBLISH, and with it the following PINGs.
+    /// Sentinel checks this since 9.0 (PR 1292).
     fn would_be_postponed(&self, place: usize) -> bool {
         let coordinates = self.is_primary(place) && self.failover.is_coordinating();
         self.config.release.coordinates() && (coordinates || self.instances[place].failing_over)
     }
 
-    /// A reply, or something on the subscription.
+    /// Handles a reply, or a message on the subscription.
     pub(super) fn replied(
         &mut self,
         slot: ConnSlot,
@@ -232,9 +232,9 @@ impl Sentinel {
         }
     }
 
-    /// `sentinelCheckSubjectivelyDown`: connections that have fallen silent are given up, and who
-    /// does not answer is down. So is a primary that has called itself a replica for too long (issue
-    /// 1291), or loads its data for too long after a restart.
+    /// `sentinelCheckSubjectivelyDown`: closes silent connections and marks unresponsive instances
+    /// `SDOWN`. A primary is also down if it has reported the replica role for too long (issue
+    /// 1291), or is still loading too long after a restart.
     fn check_down(&mut self, place: usize, ctx: &mut Context<'_>) {
         let now = ctx.now;
         let is_primary = self.is_primary(place);

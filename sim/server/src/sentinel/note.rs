@@ -1,9 +1,9 @@
-//! What Sentinel says about what it sees and does, by the names of its own log and channels.
+//! Sentinel's trace events, named as in its log and its Pub/Sub channels.
 
 use rebound_engine::hashed;
 use strum::VariantArray;
 
-/// Makes [`Note`] from its variants and what Sentinel calls them.
+/// Defines [`Note`] from its variants and their names.
 macro_rules! notes {
     ($($(#[$doc:meta])* $note:ident = $name:literal,)*) => {
         /// An event of Sentinel (`sentinelEvent`), or its refusal of a command.
@@ -17,7 +17,7 @@ macro_rules! notes {
         impl Note {
             const ALL: &[Note] = Note::VARIANTS;
 
-            /// The event's name, or the error.
+            /// Returns the event's name, or the error text of a refusal.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Note::$note => $name,)*
@@ -62,7 +62,7 @@ notes! {
     Reset = "+reset-master",
     TiltBegins = "+tilt",
     TiltEnds = "-tilt",
-    /// From here on what happens to its process, which no log tells.
+    /// The process is stopped. This and the following events are not in Sentinel's log.
     Stopped = "is stopped",
     GoesOn = "goes on",
     Dies = "dies",
@@ -74,7 +74,7 @@ notes! {
 hashed!(list Note);
 
 impl Note {
-    /// Whether it refuses a command, which is an answer and no event.
+    /// Returns whether this is an error reply to a command, rather than a logged event.
     pub const fn is_refusal(self) -> bool {
         matches!(self, Note::RefusedInProgress | Note::RefusedNoGoodReplica)
     }
@@ -87,12 +87,12 @@ impl Note {
         )
     }
 
-    /// Whether it is something that happens to Sentinel's process.
+    /// Returns whether this is a change in the state of Sentinel's process or host.
     pub const fn is_of_process(self) -> bool {
         self as u8 >= Note::Stopped as u8
     }
 
-    /// The events that Sentinel logs and publishes.
+    /// Returns the events that Sentinel logs and publishes.
     pub fn events() -> impl Iterator<Item = Note> {
         let logged = |note: &Note| !note.is_refusal() && !note.is_of_process();
         Note::ALL.iter().copied().filter(logged)

@@ -1,4 +1,5 @@
-//! What Sentinel sends. It never looks at the replies to its orders: it sees the effects in INFO.
+//! Commands that Sentinel sends. It ignores the replies to reconfiguration commands, and observes
+//! their effects in INFO.
 
 use super::Sentinel;
 use super::instance::Link;
@@ -9,7 +10,7 @@ use crate::valkey::{AddressBook, ClientType, Command, NodeId, PauseKind, Request
 use rebound_engine::Duration;
 
 impl Sentinel {
-    /// Sends a request on the connection for commands, or as soon as that is there.
+    /// Sends a request on the command connection, or queues it until that is established.
     pub(super) fn send(
         &mut self,
         place: usize,
@@ -32,7 +33,7 @@ impl Sentinel {
         }
     }
 
-    /// Sends a transaction. False if the node is not connected.
+    /// Sends `commands` inside MULTI and EXEC. Returns `false` if the node is not connected.
     fn transaction(
         &mut self,
         place: usize,
@@ -51,9 +52,9 @@ impl Sentinel {
         true
     }
 
-    /// `sentinelSendReplicaOf`: makes a node the replica of another or of none, keeps that in its
-    /// configuration file, and disconnects its clients so that they ask for the primary again: other
-    /// Sentinels, too. False if the node is not connected.
+    /// `sentinelSendReplicaOf`: sends `REPLICAOF`, rewrites the node's configuration, and
+    /// disconnects its clients, including other Sentinels, so that they look up the primary again.
+    /// Returns `false` if the node is not connected.
     pub(super) fn send_replica_of(
         &mut self,
         place: usize,
@@ -76,8 +77,8 @@ impl Sentinel {
         self.transaction(place, commands, ctx)
     }
 
-    /// `sentinelFailoverTo` (9.0.5): `FAILOVER`, under a pause of writes that outlasts it, since
-    /// clients that expect to be disconnected are not to meet a replica.
+    /// `sentinelFailoverTo` (9.0.5): sends `FAILOVER` under a write pause that outlasts it, so that
+    /// clients that expect to be disconnected never write to a replica.
     pub(super) fn send_failover(
         &mut self,
         place: usize,
@@ -97,8 +98,8 @@ impl Sentinel {
         self.transaction(place, commands, ctx)
     }
 
-    /// `sentinelKillClients` (9.0.5): after a coordinated failover, at both nodes. Who was
-    /// postponed is disconnected before the pause is lifted.
+    /// `sentinelKillClients` (9.0.5), sent to both nodes after a coordinated failover. Postponed
+    /// clients are disconnected before the pause is lifted.
     pub(super) fn send_kill_clients(&mut self, place: usize, ctx: &mut Context<'_>) -> bool {
         let commands = [
             Command::ConfigRewrite,

@@ -1,4 +1,4 @@
-//! What differs between releases of Sentinel. From 6.2 to 8.1 only names do.
+//! Differences between Sentinel releases. From 6.2 to 8.1 only names changed.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -27,19 +27,19 @@ pub enum Release {
     V9_1_0,
 }
 
-/// When Sentinel says `FAILOVER ABORT` before it makes a node a replica or a primary.
+/// The condition for sending `FAILOVER ABORT` before `REPLICAOF`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Abort {
-    /// It does not know the command.
+    /// The release does not know the command.
     Never,
-    /// Each time (9.0.0).
+    /// As in 9.0.0.
     Always,
-    /// If `INFO` says that the node is in a failover (PR 2780).
+    /// Only if `INFO` reports that the node is in a failover (PR 2780).
     InFailover,
 }
 
 impl Release {
-    /// That of a server's binary, by its version.
+    /// Returns the Sentinel release of a server binary with this version.
     pub fn of_server(version: &str) -> Release {
         let mut numbers = version.split('.').map(|part| part.parse::<u32>());
         let mut next = || numbers.next().and_then(Result::ok);
@@ -51,8 +51,8 @@ impl Release {
         }
     }
 
-    /// Whether it can coordinate a failover (PR 1292). With that it says no hello where a pause
-    /// would hold it back, and frees a replica that is stuck in a failover.
+    /// Returns whether the release supports coordinated failovers (PR 1292). Such a release also
+    /// skips hellos that a pause would postpone, and frees replicas that are stuck in a failover.
     pub const fn coordinates(self) -> bool {
         match self {
             Release::V8_0 => false,
@@ -68,8 +68,8 @@ impl Release {
         }
     }
 
-    /// Whether it dies when a coordinated failover has succeeded and there is no connection to the
-    /// old primary (issue 4066, mended by PR 4068).
+    /// Returns whether the release crashes if a coordinated failover succeeds while it has no
+    /// connection to the old primary (issue 4066, fixed by PR 4068).
     pub(super) const fn dies_without_old_primary(self) -> bool {
         match self {
             Release::V8_0 | Release::V9_0 => false,

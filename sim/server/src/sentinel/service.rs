@@ -1,4 +1,4 @@
-//! What Sentinel answers, to other Sentinels and to clients (`sentinelCommand`, 8.0.1).
+//! Commands that Sentinel serves to other Sentinels and to clients (`sentinelCommand`, 8.0.1).
 
 use super::interface::{Context, Effect, PeerSlot};
 use super::note::Note;
@@ -7,13 +7,13 @@ use super::{EVENTS, Sentinel};
 use crate::valkey::{Command, ConnSlot, ErrorKind, Reply, Request, Tag};
 
 impl Sentinel {
-    /// A request on a connection that another has opened.
+    /// Handles a request on an incoming connection.
     pub(super) fn answer(&mut self, peer: PeerSlot, request: Request, ctx: &mut Context<'_>) {
         let command = request.command;
         let reply = if command == Command::Ping {
             Reply::Pong
         } else if let Command::Hello(hello) = command {
-            // `sentinelPublishCommand`: a hello message without a server between.
+            // `sentinelPublishCommand`: a hello message sent directly by a peer.
             let hello = ctx.hellos.get(hello);
             self.hear_hello(hello, ctx);
             Reply::Int(1)
@@ -57,7 +57,7 @@ impl Sentinel {
         }
     }
 
-    /// Says whether a connection is sent the events.
+    /// Subscribes a connection to Sentinel's events, or unsubscribes it.
     pub fn set_subscriber(&mut self, peer: PeerSlot, subscriber: bool) {
         self.subscribers.forget(ConnSlot(peer.0));
         if subscriber {
@@ -65,7 +65,7 @@ impl Sentinel {
         }
     }
 
-    /// An event goes to all who have subscribed.
+    /// Sends an event to all subscribers.
     pub(super) fn publish(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
         let event = Reply::Sentinel(Answer::Event {
             what,

@@ -1,4 +1,4 @@
-//! What a Sentinel knows, for `SENTINEL MASTERS` and its like to real clients
+//! Sentinel's state as `SENTINEL MASTERS` and related commands report it to real clients
 //! (`addReplySentinelValkeyInstance`, 8.0.1).
 
 use super::instance::{Instance, Reconf};
@@ -7,35 +7,35 @@ use super::{Sentinel, SentinelConfig};
 use crate::valkey::{Addr, NodeId, Role};
 use rebound_engine::{Duration, Time};
 
-/// A Sentinel's table at an instant.
+/// A Sentinel's state at one instant.
 #[derive(Clone, Debug)]
 pub struct Survey<'a> {
-    /// Whose.
+    /// The reporting Sentinel.
     pub id: SentinelId,
-    /// Its configuration.
+    /// The Sentinel's configuration.
     pub config: &'a SentinelConfig,
     /// `config-epoch`
     pub config_epoch: u32,
-    /// Whether it is in TILT.
+    /// The Sentinel is in TILT mode.
     pub tilt: bool,
-    /// Where it sends clients: late in a failover, that is the promoted replica already.
+    /// The primary given to clients. Late in a failover this is already the promoted replica.
     pub address: NodeId,
-    /// The primary.
+    /// The monitored primary.
     pub primary: Watched,
-    /// Its replicas.
+    /// The known replicas.
     pub replicas: Vec<Watched>,
     /// The other Sentinels.
     pub sentinels: Vec<Watched>,
 }
 
-/// An entry of the table.
+/// A Sentinel's state for one monitored instance.
 #[derive(Clone, Debug)]
 pub struct Watched {
-    /// Who.
+    /// The node or Sentinel described.
     pub who: Party,
-    /// `runid`, once a node has said it.
+    /// `runid`, once the node has reported it.
     pub run_id: Option<u32>,
-    /// `flags`, in their order.
+    /// `flags`, in Valkey's order.
     pub flags: Vec<&'static str>,
     /// `link-pending-commands`
     pub pending: u32,

@@ -1,4 +1,4 @@
-//! A new primary takes the old one's place in Sentinel's table.
+//! Updates of Sentinel's instance table on `+switch-master` and `SENTINEL RESET`.
 
 use super::failover::Failover;
 use super::instance::Instance;
@@ -9,21 +9,21 @@ use super::{Sentinel, role_of};
 use crate::valkey::NodeId;
 
 impl Sentinel {
-    /// `sentinelFailoverSwitchToPromotedReplica`: the end of a failover for who has led it.
+    /// `sentinelFailoverSwitchToPromotedReplica`: the leader's last step of a failover.
     pub(super) fn switch_to_promoted(&mut self, ctx: &mut Context<'_>) {
         if let Some(promoted) = self.failover.promoted {
             self.switch_to(promoted, ctx);
         }
     }
 
-    /// `+switch-master` and `sentinelResetPrimaryAndChangeAddress`: Sentinel connects to all nodes
-    /// again, with the old primary among the replicas. The primary's entry keeps the times of its
-    /// last INFO, hello message and dial.
+    /// `+switch-master` and `sentinelResetPrimaryAndChangeAddress`: Sentinel reconnects to all
+    /// nodes, and lists the old primary as a replica. The primary's entry keeps the times of its
+    /// last INFO, hello and connection attempt.
     pub(super) fn switch_to(&mut self, primary: NodeId, ctx: &mut Context<'_>) {
         let entry = &self.instances[self.primary_place()];
         let kept = (entry.info_at, entry.published_at, entry.dialled_at);
         if self.place(Party::Node(primary)).is_none() {
-            // A Sentinel that was reset learns of it from another.
+            // After `SENTINEL RESET`, a peer's hello can name a node that is not in the table.
             self.instances.push(Instance::new(Party::Node(primary)));
         }
         let old = std::mem::replace(&mut self.primary, primary);
@@ -47,8 +47,8 @@ impl Sentinel {
         self.save(ctx);
     }
 
-    /// `SENTINEL RESET`: it forgets the replicas, the other Sentinels and a failover, but neither
-    /// epochs nor for which it has voted.
+    /// `SENTINEL RESET` forgets the replicas, the peers and any failover. It keeps the epochs,
+    /// including that of the last vote.
     pub(super) fn reset_command(&mut self, ctx: &mut Context<'_>) {
         let primary = Party::Node(self.primary);
         for instance in self.instances.iter().filter(|each| each.who != primary) {
@@ -65,14 +65,14 @@ impl Sentinel {
         self.tell(Note::Reset, primary, ctx);
     }
 
-    /// `sentinelResetPrimary`, but for the table.
+    /// The part of `sentinelResetPrimary` that does not touch the instance table.
     fn forget_failover(&mut self) {
         self.failover = Failover::default();
         self.vote.leader = None;
         self.objectively_down = false;
     }
 
-    /// Its connections are closed, and it is a stranger again.
+    /// Closes an instance's connections and resets its state.
     fn meet_again(&mut self, place: usize, ctx: &mut Context<'_>) {
         let who = self.instances[place].who;
         close(who, ctx);
@@ -80,7 +80,7 @@ impl Sentinel {
     }
 }
 
-/// Closes the connections to somebody.
+/// Closes both connections to an instance.
 fn close(who: Party, ctx: &mut Context<'_>) {
     for slot in [ConnSlot::commands(who), ConnSlot::subscription(who)] {
         ctx.effects.push(Effect::Close(slot));

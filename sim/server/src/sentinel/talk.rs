@@ -1,16 +1,19 @@
-//! What Sentinels say to each other and to clients.
+//! Sentinel's wire types: queries, replies, events and hello messages.
+//!
+//! Commands and replies embed these types, so they are defined beside them. The `sentinel` module
+//! exports them.
 
 use super::note::Note;
 use crate::valkey::NodeId;
 use rebound_engine::{hashed, memory};
 
-/// A Sentinel of the scenario, counted from zero (`myid`).
+/// The index of a Sentinel in the scenario (`myid`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SentinelId(pub u8);
 
 hashed!(struct SentinelId(number));
 
-/// What Sentinel knows of: a node of its primary, or another Sentinel.
+/// The identity of an instance that Sentinel monitors: a node or a Sentinel.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Party {
     /// A primary or a replica.
@@ -26,16 +29,16 @@ hashed!(
     }
 );
 
-/// `SENTINEL …`, as other Sentinels and clients say it.
+/// A `SENTINEL` subcommand from another Sentinel or a client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Query {
     /// `IS-MASTER-DOWN-BY-ADDR host port epoch id`
     IsPrimaryDown {
-        /// The node that the asker takes for the primary.
+        /// The node that the sender considers the primary.
         primary: NodeId,
-        /// The asker's `current_epoch`.
+        /// The sender's `current_epoch`.
         epoch: u32,
-        /// Who wants to be voted for; none (`*`) if only the state is asked for.
+        /// The Sentinel that requests a vote, or `None` (`*`) to query only the state.
         candidate: Option<SentinelId>,
     },
     /// `GET-MASTER-ADDR-BY-NAME name`
@@ -50,47 +53,48 @@ hashed!(enum Query {
     Primaries,
 });
 
-/// Whom a Sentinel wants to replace the primary.
+/// A Sentinel's vote for the leader of a failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Vote {
     /// `leader`
     pub leader: SentinelId,
-    /// `leader_epoch`: each has one vote in an epoch.
+    /// `leader_epoch`. A Sentinel has one vote in each epoch.
     pub epoch: u32,
 }
 
 hashed!(struct Vote { leader, epoch });
 
-/// What Sentinel answers, or publishes.
+/// A reply or published event from Sentinel.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
-    /// To `IS-MASTER-DOWN-BY-ADDR`.
+    /// The reply to `IS-MASTER-DOWN-BY-ADDR`.
     PrimaryDown {
-        /// Whether it finds that node down.
+        /// The Sentinel considers the node down.
         down: bool,
-        /// Whom it has voted for in this epoch; none (`*`) if it was not asked.
+        /// The Sentinel's vote, or `None` (`*`) if none was requested.
         vote: Option<Vote>,
     },
-    /// To `GET-MASTER-ADDR-BY-NAME`, or `MASTERS`.
+    /// The reply to `GET-MASTER-ADDR-BY-NAME` or `MASTERS`.
     Primary {
-        /// The primary.
+        /// The node that the Sentinel considers the primary.
         node: NodeId,
-        /// Whether `MASTERS` says that it is down (`s_down` or `o_down`).
+        /// `MASTERS` reports `s_down` or `o_down`.
         down: bool,
-        /// Whether it says `failover_in_progress`. Not in the trace's hash, which has the
-        /// Sentinel's own notes.
+        /// `MASTERS` reports `failover_in_progress`. The trace hash omits this, because it covers
+        /// the Sentinel's own events.
         failing_over: bool,
     },
-    /// An event, on the channel that is called after it.
+    /// An event, published on the channel of the same name.
     Event {
-        /// Which.
+        /// The kind of event.
         what: Note,
-        /// The primary: after `+switch-master` the new one.
+        /// The primary. For `+switch-master` this is the new one.
         primary: NodeId,
-        /// Whom it is about: after `+switch-master` the old primary. Not in the trace's hash, which
-        /// has the Sentinel's own note.
+        /// The instance that the event concerns. For `+switch-master` this is the old primary. The
+        /// trace hash omits this, because it covers the Sentinel's own event.
         about: Party,
-        /// Its `current_epoch`; for `+odown`, how many find the primary down. Not in the hash either.
+        /// The Sentinel's `current_epoch` or, for `+odown`, the number of Sentinels that consider
+        /// the primary down. The trace hash omits this too.
         number: u32,
     },
 }
@@ -103,39 +107,39 @@ hashed!(
     }
 );
 
-/// What a hello message says (`sentinelSendHello`), but for the primary's name, which all Sentinels
-/// share.
+/// A hello message (`sentinelSendHello`). It omits the primary's name, which all Sentinels share.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// Who says it.
+    /// The sender.
     pub from: SentinelId,
-    /// Its `current_epoch`.
+    /// The sender's `current_epoch`.
     pub epoch: u32,
-    /// What it takes for the primary.
+    /// The node that the sender considers the primary.
     pub primary: NodeId,
-    /// `config_epoch`: of two primaries, that with the higher one counts.
+    /// The primary's `config_epoch`. Of two primaries, the one with the higher epoch wins.
     pub config_epoch: u32,
 }
 
-/// The number of a hello message.
+/// An index into the [`HelloLog`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct HelloId(pub u32);
 
 hashed!(struct HelloId(number));
 
-/// The hello messages of a run, which are too long to travel. Equal ones have one number.
+/// The interned hello messages of a run, which do not fit into a message. Equal ones have the same
+/// ID.
 #[derive(Debug, Default)]
 pub struct Hellos {
     kept: Vec<Hello>,
 }
 
 impl Hellos {
-    /// Forgets all of them.
+    /// Removes all messages.
     pub fn clear(&mut self) {
         self.kept.clear();
     }
 
-    /// Keeps a message.
+    /// Interns a message.
     pub fn keep(&mut self, hello: Hello) -> HelloId {
         let known = self.kept.iter().rposition(|kept| *kept == hello);
         let index = known.unwrap_or_else(|| {
@@ -145,15 +149,15 @@ impl Hellos {
         HelloId(index as u32)
     }
 
-    /// What a message says.
+    /// Returns the message stored under `id`.
     ///
     /// # Panics
-    /// If it is not of this run.
+    /// Panics if `id` is not from this run.
     pub fn get(&self, id: HelloId) -> Hello {
         self.kept[id.0 as usize]
     }
 
-    /// Bytes that they take.
+    /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
         memory::of_list::<Hello>(self.kept.len())
     }

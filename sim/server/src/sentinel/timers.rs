@@ -1,9 +1,9 @@
-//! The periods and time-outs that Sentinels have in common (`sentinel.c`, 8.0.1). `SENTINEL DEBUG` can
-//! change most of them.
+//! Sentinel's built-in periods and timeouts (`sentinel.c`, 8.0.1). `SENTINEL DEBUG` can change most
+//! of them.
 
 use rebound_engine::Duration;
 
-/// What a Sentinel does how often, and how long it waits.
+/// A Sentinel's periods and timeouts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Timers {
     /// `sentinel_info_period`

@@ -1,8 +1,9 @@
-//! Text that may hold anything, such as a file's name, made fit to be printed on one line.
+//! Escaping and truncation of untrusted text, such as file names, for one-line output.
 
-/// `text` with what is no visible character written out, as `\n` or `\u{1b}`: on one line, and
-/// with nothing that XML forbids or a terminal obeys. Whatever comes from a file or a command line
-/// goes through here before a person sees it.
+/// Escapes the [unprintable](is_unprintable) characters of `text`, as `\n` or `\u{1b}`.
+///
+/// The result is one line and is safe in XML and on a terminal. All text from a file or the command
+/// line passes through here before it is shown.
 pub fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for char in text.chars() {
@@ -15,8 +16,8 @@ pub fn plain(text: &str) -> String {
     plain
 }
 
-/// Whether a character is a control character, one that no XML document may hold, a line break, or
-/// one that turns the direction of text around, so that it reads as something else.
+/// Returns whether `char` is a control character, a character that XML forbids, a line break, or a
+/// bidirectional override, which can disguise text.
 pub fn is_unseen(char: char) -> bool {
     char.is_control()
         || matches!(char, '\u{fffe}' | '\u{ffff}')
@@ -24,7 +25,7 @@ pub fn is_unseen(char: char) -> bool {
         || matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// `text`, cut after this many characters.
+/// Truncates `text` to `most` characters, and appends an ellipsis if it was longer.
 pub fn cut(text: &str, most: usize) -> String {
     match text.char_indices().nth(most) {
         None => text.to_owned(),

@@ -11,13 +11,13 @@ pub fn shell_path(path: &str) -> String {
     }
 }
 
-/// `text` as one word of a shell's command line.
+/// Quotes `text` as one shell word.
 pub fn shell_word(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_./-+=:@%,".contains(c);
     if !text.is_empty() && text.chars().all(plain) {
         text.to_owned()
     } else if text.chars().any(is_unseen) {
-        // A line break in a name must not become one in the output, which others read by lines.
+        // Consumers read the output line by line, so a line break in a name must be escaped.
         let escaped: String = text.chars().map(escaped).collect();
         format!("$'{escaped}'")
     } else {
@@ -25,7 +25,7 @@ pub fn shell_word(text: &str) -> String {
     }
 }
 
-/// A character between `$'` and `'`.
+/// Escapes a character for use between `$'` and `'`.
 fn escaped(char: char) -> String {
     match char {
         '\\' | '\'' => format!("\\{char}"),

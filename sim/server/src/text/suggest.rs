@@ -1,12 +1,12 @@
-//! Names in messages: quoted, shortened, and with the nearest name that exists.
+//! Quoted names and "did you mean" suggestions for error messages.
 
-/// Lists of names up to this long are printed whole.
+/// The longest list of valid names that a message prints.
 const SHORT_LIST: usize = 20;
 
-/// Longest text that is repeated in a message, in characters.
+/// The longest text that a message repeats, in characters.
 const LONGEST_TEXT: usize = 80;
 
-/// `text` in quotes, escaped, and shortened if it is long.
+/// Returns `text` quoted, escaped and, if it is long, truncated.
 pub fn quoted(text: &str) -> String {
     match text.char_indices().nth(LONGEST_TEXT) {
         None => format!("{text:?}"),
@@ -14,7 +14,7 @@ pub fn quoted(text: &str) -> String {
     }
 }
 
-/// The name among `names` that is nearest to `wanted`, if one is near enough to be meant.
+/// Returns the name with the smallest edit distance to `wanted`, if it is a plausible typo.
 pub fn nearest<'n>(wanted: &str, names: &[&'n str]) -> Option<&'n str> {
     let start: String = wanted.chars().take(LONGEST_TEXT).collect();
     let wanted = plain(&start);
@@ -23,7 +23,7 @@ pub fn nearest<'n>(wanted: &str, names: &[&'n str]) -> Option<&'n str> {
         .map(|name| {
             let name_plain = plain(name);
             let mut distance = strsim::damerau_levenshtein(&wanted, &name_plain);
-            // A beginning of some length is meant for the whole, however long that is.
+            // A prefix of three or more characters matches a name of any length.
             if wanted.len() >= 3
                 && (name_plain.starts_with(&wanted) || wanted.starts_with(&name_plain))
             {
@@ -36,12 +36,12 @@ pub fn nearest<'n>(wanted: &str, names: &[&'n str]) -> Option<&'n str> {
         .map(|(_, name)| name)
 }
 
-/// Case and the kind of dash make no difference to what is meant.
+/// Folds case and treats `_` as `-`.
 fn plain(name: &str) -> String {
     name.to_lowercase().replace('_', "-")
 }
 
-/// `no node "odl" (nearest: "old"; nodes are "old", "new")`.
+/// Returns a message such as `no node "odl" (nearest: "old"; nodes are "old", "new")`.
 pub fn no_such(kind: &str, plural: &str, wanted: &str, names: &[&str]) -> String {
     format!(
         "no {kind} {}{}",
@@ -50,7 +50,8 @@ pub fn no_such(kind: &str, plural: &str, wanted: &str, names: &[&str]) -> String
     )
 }
 
-/// ` (nearest: "old"; nodes are "old", "new")`, without what cannot be said.
+/// Returns a suffix such as ` (nearest: "old"; nodes are "old", "new")`. Omits the suggestion if no
+/// name is near, and the list if it is empty or long.
 pub fn hint(plural: &str, wanted: &str, names: &[&str]) -> String {
     let near = nearest(wanted, names).map(|name| format!("nearest: \"{name}\""));
     let list = (!names.is_empty() && names.len() <= SHORT_LIST).then(|| {

@@ -1,44 +1,44 @@
-//! Addresses as servers write them: a host's name and a port, compared as strings.
+//! Server addresses: a host name and a port, compared as strings.
 
 use rebound_engine::hashed;
 
-/// An address, by its place in the [`AddressBook`].
+/// An index into the [`AddressBook`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Addr(pub u16);
 
 hashed!(struct Addr(number));
 
-/// A server of the scenario, by its place there.
+/// The index of a node in the scenario.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u16);
 
 hashed!(struct NodeId(number));
 
-/// Addresses of a book at most: a new one is compared with all others.
+/// The capacity of a book. It is small because `intern` does a linear search.
 const MOST: usize = 5_000;
 
-/// One address of the book.
+/// An entry of the [`AddressBook`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AddressEntry {
-    /// The host, as typed.
+    /// The host name, as the scenario spells it.
     pub host: String,
-    /// The port.
+    /// The TCP port.
     pub port: u16,
-    /// The server that listens there, if one does.
+    /// The node that listens at this address, if any.
     pub node: Option<NodeId>,
 }
 
-/// Every address that can occur in a run. Those of the nodes come first, in the nodes' order,
-/// so that `Addr(n.0)` is the announced address of node `n`.
+/// The table of all addresses in a run. The nodes come first, in order, so `Addr(n.0)` is the
+/// announced address of node `n`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AddressBook {
     entries: Vec<AddressEntry>,
-    /// Where a cluster sends clients that are to reach a node.
+    /// The client-facing address of each node in cluster mode.
     endpoints: Vec<Addr>,
 }
 
 impl AddressBook {
-    /// A book that holds the nodes' announced addresses, in order.
+    /// Creates a book from the nodes' announced addresses, in order.
     pub fn new(nodes: impl IntoIterator<Item = (String, u16)>) -> AddressBook {
         let entry = |(index, (host, port))| AddressEntry {
             host,
@@ -54,24 +54,24 @@ impl AddressBook {
         }
     }
 
-    /// From now on a cluster sends clients there that are to reach `node`.
+    /// Sets the address that cluster redirects and topologies give for `node`.
     pub fn announce(&mut self, node: NodeId, endpoint: Addr) {
         self.endpoints[usize::from(node.0)] = endpoint;
     }
 
-    /// Where a cluster sends clients that are to reach `node`: the host name that it announces, if
-    /// it has one (`clusterNodePreferredEndpoint`, 7.0 on, with `cluster-preferred-endpoint-type
+    /// Returns the client-facing address of `node` in a cluster: its announced host name, if it has
+    /// one (`clusterNodePreferredEndpoint`, since 7.0, with `cluster-preferred-endpoint-type
     /// hostname`). Nodes reach each other at [`AddressBook::of`].
     #[inline]
     pub fn endpoint(&self, node: NodeId) -> Addr {
         self.endpoints[usize::from(node.0)]
     }
 
-    /// The address with this host and port, added if it is new. `findReplica` (8.0.1,
-    /// replication.c:4739) compares hosts as strings regardless of case, without DNS.
+    /// Returns the address with this host and port, adding it if it is new. Like `findReplica`
+    /// (8.0.1, replication.c:4739), this compares hosts case-insensitively, without DNS.
     ///
     /// # Errors
-    /// If the book is full.
+    /// Fails if the book is full.
     pub fn intern(&mut self, host: &str, port: u16) -> Result<Addr, String> {
         let known =
             |entry: &AddressEntry| entry.port == port && entry.host.eq_ignore_ascii_case(host);
@@ -90,7 +90,7 @@ impl AddressBook {
         }
     }
 
-    /// The entry of `addr`.
+    /// Returns the host and port of `addr`.
     pub fn entry(&self, addr: Addr) -> &AddressEntry {
         &self.entries[usize::from(addr.0)]
     }
@@ -100,13 +100,13 @@ impl AddressBook {
         usize::from(addr.0) < self.entries.len()
     }
 
-    /// The server that listens at `addr`.
+    /// Returns the node that listens at `addr`.
     #[inline]
     pub fn node(&self, addr: Addr) -> Option<NodeId> {
         self.entries[usize::from(addr.0)].node
     }
 
-    /// The servers with their hosts, in order.
+    /// Returns the nodes and their host names, in order.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &str)> {
         self.entries.iter().filter_map(|entry| {
             let node = entry.node?;
@@ -114,13 +114,13 @@ impl AddressBook {
         })
     }
 
-    /// The announced address of `node`.
+    /// Returns the announced address of `node`.
     #[inline]
     pub const fn of(node: NodeId) -> Addr {
         Addr(node.0)
     }
 
-    /// `host:port`, as it stands in a `-REDIRECT`.
+    /// Formats `addr` as `host:port`, as in a `-REDIRECT`.
     pub fn text(&self, addr: Addr) -> String {
         let entry = self.entry(addr);
         format!("{}:{}", entry.host, entry.port)

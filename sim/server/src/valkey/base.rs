@@ -1,10 +1,10 @@
-//! The versions of the server that can be simulated.
+//! The modelled server versions, and the mapping of version strings to them.
 
 use strum::{EnumCount, VariantArray};
 
 use super::behaviour::{self, Behaviour};
 
-/// A version of the server from which remedies depart.
+/// A server version to which remedies can be applied.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
 pub enum Base {
     /// Redis 6.2.0 to 6.2.7.
@@ -13,11 +13,11 @@ pub enum Base {
     V6_2,
     /// 7.2.7.
     V7_2_7,
-    /// 8.0.0-rc1, the version with the defect.
+    /// 8.0.0-rc1, which has the redirect loop of issue 821.
     V8_0_0Rc1,
     /// 8.0.1, the version with the merged fix.
     V8_0_1,
-    /// 8.0.5 and later, whose clusters elect otherwise.
+    /// 8.0.5 and later, which changed cluster elections.
     V8_0_9,
     /// 8.1.0 and 8.1.1.
     V8_1_1,
@@ -27,15 +27,15 @@ pub enum Base {
     V9_0,
     /// 9.1.
     V9_1,
-    /// 9.2, as far as its source was read.
+    /// 9.2, modelled in part from its source.
     V9_2,
 }
 
 impl Base {
-    /// Every base, the oldest first.
+    /// All versions, oldest first.
     pub const ALL: [Base; Base::COUNT] = *Base::VARIANTS.first_chunk().unwrap();
 
-    /// Its rules.
+    /// Returns the version's behaviour without remedies.
     pub const fn behaviour(self) -> Behaviour {
         match self {
             Base::V6_2_7 => behaviour::V6_2_7,
@@ -52,7 +52,7 @@ impl Base {
         }
     }
 
-    /// The version's number.
+    /// Returns the version number, such as `8.0.1`.
     pub const fn name(self) -> &'static str {
         self.behaviour().name
     }

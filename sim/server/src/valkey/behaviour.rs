@@ -1,8 +1,8 @@
-//! Behaviours: which server's rules a node follows, as data.
+//! Behaviours: the version-dependent rules of a server, as data.
 //!
-//! `processCommand` is a list of gates; the first that stops a command decides. Issue 821 is a
-//! matter of their order, so a version is an order. A behaviour is a version and the remedies
-//! ([`Remedy`]) that change it; those with a name of their own are listed here.
+//! `processCommand` is a list of gates, and the first gate that stops a command decides its fate.
+//! Issue 821 is caused by their order, so each version has its own order. A behaviour is a base
+//! version plus the remedies ([`Remedy`]) applied to it. This module lists the named behaviours.
 
 use super::base::Base;
 use super::cluster_rules::{ClusterRules, CountedRefusals, LostElection};
@@ -11,10 +11,10 @@ use super::gate::{self, Gate};
 use super::redis_rules::RedisRules;
 use super::remedy::{Remedies, Remedy};
 
-/// What [`Gate::StandaloneRedirect`] does while the node's own failover is in progress.
+/// The action of [`Gate::StandaloneRedirect`] while the node's own failover is in progress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum WhileInProgress {
-    /// Redirect all the same.
+    /// Redirect the command anyway.
     Redirect,
     /// Let the command through to the later gates.
     FallThrough,
@@ -22,223 +22,225 @@ pub enum WhileInProgress {
     Postpone,
 }
 
-/// What a redirect does to a transaction that is being queued or executed.
+/// The effect of a redirect on a transaction that is being queued or executed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum RedirectInMulti {
-    /// Nothing: EXEC later runs the rest, and a redirected EXEC leaves the queue standing.
+    /// No effect: EXEC runs the remaining commands, and a redirected EXEC keeps the queue.
     LeaveUntouched,
     /// The transaction is flagged, so that EXEC aborts; a redirected EXEC discards it (PR 895).
     Spoil,
 }
 
-/// What a change of role does to clients in a blocking command. Postponed clients are never
-/// concerned: their command has not run, and runs again from the top.
+/// The effect of a role change on clients in a blocking command. Postponed clients are not
+/// affected: their command has not run yet, and passes all gates again.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum BlockedClients {
-    /// `-UNBLOCKED` and close at the demotion, since `replicationSetPrimary` does both
+    /// Reply `-UNBLOCKED` and close the connection at the demotion, in `replicationSetPrimary`
     /// (`disconnectAllBlockedClients`, 8.0.1, replication.c:3754 and blocked.c:279; 7.2 to 8.1).
-    /// In a failover that is before anybody knows its outcome: there is no primary to go to, and
-    /// after an abort it was for nothing.
+    ///
+    /// The failover's outcome is still open then: clients have no primary to go to, and after an
+    /// abort they were disconnected needlessly.
     UnblockAtDemotion,
-    /// `-UNBLOCKED` and close when the failover has succeeded, in `clearFailoverState`, after
-    /// the state is reset and before the pause is lifted (PR 848, first commit; closed unmerged).
-    /// Then there is a primary to go to, and an abort leaves clients blocked where they can be
-    /// served. REPLICAOF throws out at once, as before: only the failover's call of
-    /// `replicationSetPrimary` asks to skip that, for REPLICAOF has no outcome to wait for.
+    /// Reply `-UNBLOCKED` and close the connection once the failover has succeeded: in
+    /// `clearFailoverState`, after the state is reset and before the pause is lifted (PR 848, first
+    /// commit; closed unmerged).
+    ///
+    /// Clients then have a primary to go to, and an abort leaves them blocked on a node that can
+    /// serve them. REPLICAOF has no outcome to wait for, so it still disconnects them at once.
     UnblockAtCompletion,
-    /// At the same moments as [`UnblockAtCompletion`](Self::UnblockAtCompletion), but a client
-    /// that declared the capability and waits for a key gets `-REDIRECT`, and keeps its
-    /// connection; after `READONLY` a client in a command that does not write stays blocked, for
-    /// a replica may serve it; everybody else gets `-UNBLOCKED` and is closed
-    /// (`disconnectOrRedirectAllBlockedClients`, PR 2329; in the source of 9.x). `primary_host`
-    /// is set before, so that the redirect names the new primary.
+    /// Like [`UnblockAtCompletion`](Self::UnblockAtCompletion), but a client with the redirect
+    /// capability that waits for a key gets `-REDIRECT` and keeps its connection
+    /// (`disconnectOrRedirectAllBlockedClients`, PR 2329; in the source of 9.x).
+    ///
+    /// A `READONLY` client in a command that does not write stays blocked, since a replica may
+    /// serve it. All other clients get `-UNBLOCKED` and are closed. `primary_host` is set first, so
+    /// the redirect names the new primary.
     RedirectAtCompletion,
 }
 
-/// What a replica that knows of a failover to it does with clients that it would redirect.
+/// The way the target of a failover treats clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum FailoverTarget {
-    /// Redirects them, for it is told nothing until `PSYNC … FAILOVER` promotes it (every
-    /// version).
+    /// It redirects them, because it does not know of the failover until `PSYNC … FAILOVER`
+    /// promotes it (every version).
     Redirects,
-    /// Learns of it early and postpones them ([`Remedy::TargetHolds`]).
+    /// It learns of the failover early and postpones them ([`Remedy::TargetHolds`]).
     Holds,
 }
 
-/// When the old primary of a failover becomes a replica.
+/// The point in a failover at which the old primary becomes a replica.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Demotion {
-    /// As soon as the target has caught up, before it is dialled (every version; 8.0.1,
+    /// As soon as the target has caught up, before connecting to it (every version; 8.0.1,
     /// replication.c:4931, 3754).
     BeforeDialling,
-    /// When the target has been dialled and the handshake is done up to PSYNC
+    /// After connecting to the target and completing the handshake up to PSYNC
     /// ([`Remedy::DemoteWhenConnected`]).
     WhenConnected,
 }
 
-/// What a second `PSYNC … FAILOVER` meets, and what the old primary does if the first one's reply
-/// does not come.
+/// The handling of a repeated or unanswered `PSYNC … FAILOVER`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Promotion {
-    /// A primary refuses it; silence is taken for a refusal (every version; 8.0.1,
-    /// replication.c:1034, 3564).
+    /// A primary refuses the request, and the sender treats a missing reply as a refusal (every
+    /// version; 8.0.1, replication.c:1034, 3564).
     Once,
-    /// Who has been promoted by it says so again; silence is no answer, so it is asked again
-    /// ([`Remedy::IdempotentPromotion`]).
+    /// A node that the request has promoted accepts it again, and the sender retries if it gets no
+    /// reply ([`Remedy::IdempotentPromotion`]).
     Idempotent,
 }
 
-/// What a node checks before `PSYNC … FAILOVER` promotes it, in addition to the replication id.
+/// The check that a node makes, besides the replication ID, before `PSYNC … FAILOVER` promotes it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum PromotionCheck {
-    /// Nothing: not how much data it has, nor whether its link is up (`syncCommand`, 8.0.1,
-    /// replication.c:1034; every version).
+    /// No check of its offset or its link (`syncCommand`, 8.0.1, replication.c:1034; every
+    /// version).
     Nothing,
-    /// Whether its link to the primary is up ([`Remedy::CheckedPromotion`]).
+    /// Its link to the primary must be up ([`Remedy::CheckedPromotion`]).
     Link,
 }
 
-/// What a redirect carries in addition to the address.
+/// The presence of an epoch in redirects.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum RedirectEpoch {
-    /// Nothing (every version).
+    /// A redirect carries only the address (every version).
     Absent,
-    /// How often the primary had changed when the node learned of its primary
-    /// ([`Remedy::EpochRedirect`]).
+    /// A redirect carries the number of primary changes that the node knew of when it learned of
+    /// its primary ([`Remedy::EpochRedirect`]).
     Carried,
 }
 
-/// How errors are worded that versions word differently.
+/// The wording of the errors that differ between versions.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Wording {
     /// As in 6.2: errors inside a script lose their first word.
     V6_2,
-    /// As up to 7.2: `MULTI` and `WATCH` inside `MULTI` have errors of their own, which leave the
-    /// transaction alone; they are not `NO_MULTI` yet.
+    /// As in 7.0 and 7.2: `MULTI` and `WATCH` are not `NO_MULTI` yet. Inside `MULTI` they have
+    /// their own errors, which do not abort the transaction.
     V7_2,
-    /// As up to 8.1.
+    /// As in 8.0 and 8.1.
     V8,
     /// As in 9.0: the error of `NO_MULTI` names the command.
     V9_0,
-    /// As in 9.1: an error inside a script says no more which script it is.
+    /// As in 9.1: an error inside a script does not name the script.
     V9_1,
 }
 
-/// What `CLIENT UNBLOCK` does to a client whose command is postponed.
+/// The effect of `CLIENT UNBLOCK` on a client whose command is postponed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum PostponedUnblock {
-    /// With `ERROR` the command is dropped, with `TIMEOUT` the server panics
-    /// (`replyToBlockedClientTimedOut`, 8.0.1, blocked.c:233, knows no time-out of such a client;
-    /// issue 2111).
+    /// `ERROR` drops the command. `TIMEOUT` makes the server panic, because
+    /// `replyToBlockedClientTimedOut` (8.0.1, blocked.c:233) does not handle such a client (issue
+    /// 2111).
     Panics,
-    /// Nothing: the client is not counted as blocked (PR 2117).
+    /// No effect: the client does not count as blocked (PR 2117).
     Refused,
 }
 
-/// What the old primary of a failover takes `+DUALCHANNELSYNC` for.
+/// The old primary's interpretation of `+DUALCHANNELSYNC` in a failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum DualChannelReply {
-    /// A refusal (8.0.1, replication.c:3564; measured with 8.1.8 and 9.0.0): the target has
+    /// A refusal (8.0.1, replication.c:3564; measured with 8.1.8 and 9.0.0). The target has already
     /// promoted itself, so there are two primaries.
     Refuses,
-    /// The full resynchronization that it is (PR 2659; measured with 9.1.2).
+    /// A successful full resync (PR 2659; measured with 9.1.2).
     Accepts,
 }
 
-/// Who reads the snapshot of a full resynchronization from the connection, to a file.
+/// The part of a replica that downloads the snapshot of a full resync to a file.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum SnapshotReader {
-    /// The event loop (`readSyncBulkPayload`, 8.0.1, replication.c): the replica loads the snapshot
-    /// as soon as it is there, and dials anew as soon as the connection breaks.
+    /// The event loop (`readSyncBulkPayload`, 8.0.1, replication.c). The replica loads the snapshot
+    /// as soon as it arrives, and reconnects as soon as the connection breaks.
     EventLoop,
-    /// A thread of its own (PR 1784; `replicaReceiveRDBFromPrimaryToDisk` in replication.c of 9.x).
-    /// The replica sees to it only in `replicationCron` (`handleBioThreadFinishedRDBDownload`), so
-    /// that a full resynchronization ends up to a second after the snapshot has come. Measured
-    /// with 9.0.0 and 9.1.2.
+    /// A background thread (PR 1784; `replicaReceiveRDBFromPrimaryToDisk` in replication.c of 9.x).
+    /// The replica polls it only in `replicationCron` (`handleBioThreadFinishedRDBDownload`), so a
+    /// full resync ends up to a second after the snapshot arrives. Measured with 9.0.0 and 9.1.2.
     Thread,
 }
 
-/// What a primary that has never written anything does when a replica has loaded its snapshot.
+/// The action of a primary with an empty replication stream once a replica has loaded its snapshot.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum EmptyStream {
-    /// Nothing: the first `PING` comes when `replicationCron` counts to it, up to 10 s later.
+    /// No action: `replicationCron` sends the first `PING` up to 10 s later.
     Silent,
     /// Writes a `PING` at the replica's first acknowledgement, so that no offset is 0
     /// (`replicaStartCommandStream`, PR 3606; measured with 9.1.2).
     Ping,
 }
 
-/// What clients do about redirects that lead back.
+/// The clients' defence against redirect loops.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ClientGuard {
-    /// What their libraries do.
+    /// Each client does what its library does.
     AsLibrary,
-    /// Those whose library does nothing wait before they go back ([`Remedy::BounceGuard`]).
+    /// Clients whose library has no defence back off before they return to a node
+    /// ([`Remedy::BounceGuard`]).
     Everywhere,
 }
 
 /// The rules that a node follows.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Behaviour {
-    /// Its name in scenarios and on the command line: for one of [`BEHAVIOURS`] its own, for any
-    /// other combination the version and the remedies, joined by `+`, in [`Remedy::ALL`]'s order.
+    /// The name in scenarios and on the command line. Unless the behaviour is in [`BEHAVIOURS`],
+    /// this is the version and the remedies, joined by `+` in the order of [`Remedy::ALL`].
     pub name: &'static str,
-    /// Its aliases.
+    /// Other accepted names.
     pub aliases: &'static [&'static str],
-    /// What it is, in a sentence.
+    /// A one-sentence description.
     pub summary: &'static str,
-    /// Where its rules were read.
+    /// The source code or recordings from which the rules were taken.
     pub source: &'static str,
-    /// The version that it departs from.
+    /// The version to which the remedies are applied.
     pub base: Base,
-    /// What changes that.
+    /// The remedies applied to [`base`](Self::base).
     pub remedies: Remedies,
-    /// `processCommand`'s order.
+    /// The checks of `processCommand`, in order.
     pub gates: &'static [Gate],
-    /// Whether `CLIENT CAPA redirect` exists, and READONLY outside cluster mode (8.0).
+    /// `CLIENT CAPA redirect` exists, and so does READONLY outside cluster mode (8.0).
     pub capa: bool,
-    /// The redirect while the node's own failover is in progress.
+    /// The handling of redirects while the node's own failover is in progress.
     pub while_in_progress: WhileInProgress,
-    /// The redirect inside a transaction.
+    /// The effect of a redirect on a transaction.
     pub redirect_in_multi: RedirectInMulti,
-    /// Clients in a blocking command when the node's role changes.
+    /// The effect of a role change on blocked clients.
     pub blocked_clients: BlockedClients,
-    /// The redirect at a replica that is about to be promoted.
+    /// The handling of redirects at a replica that is about to be promoted.
     pub failover_target: FailoverTarget,
-    /// When a failover demotes the node.
+    /// The point at which a failover demotes the old primary.
     pub demotion: Demotion,
-    /// Repeated promotions.
+    /// The handling of a repeated `PSYNC … FAILOVER`.
     pub promotion: Promotion,
-    /// What a promotion depends on.
+    /// The precondition of a promotion.
     pub promotion_check: PromotionCheck,
-    /// What a redirect carries in addition to the address.
+    /// The presence of an epoch in redirects.
     pub redirect_epoch: RedirectEpoch,
-    /// What clients do about redirects that lead back. It is the run's behaviour that counts, not
-    /// a single node's.
+    /// The clients' defence against redirect loops. Clients take it from the run's behaviour, not
+    /// from a node's.
     pub client_guard: ClientGuard,
-    /// Whether the handshake says `REPLCONF version` (8.0).
+    /// The replication handshake includes `REPLCONF version` (8.0).
     pub replconf_version: bool,
-    /// How errors are worded.
+    /// The wording of errors.
     pub wording: Wording,
-    /// `CLIENT UNBLOCK` of a postponed client.
+    /// The effect of `CLIENT UNBLOCK` on a postponed client.
     pub postponed_unblock: PostponedUnblock,
-    /// `+DUALCHANNELSYNC` in a failover.
+    /// The interpretation of `+DUALCHANNELSYNC` in a failover.
     pub dual_channel_reply: DualChannelReply,
-    /// Whether dual-channel replication exists (8.0).
+    /// Dual-channel replication exists (8.0).
     pub dual_channel: bool,
-    /// Who reads the snapshot of a full resynchronization.
+    /// The reader of the snapshot in a full resync.
     pub snapshot_reader: SnapshotReader,
-    /// The first acknowledgement of an empty stream.
+    /// The response to the first ACK of an empty replication stream.
     pub empty_stream: EmptyStream,
-    /// What Redis 7.0 changed.
+    /// The rules that Redis 7.0 changed.
     pub redis: RedisRules,
     /// The rules of cluster mode.
     pub cluster: ClusterRules,
-    /// A rule that is broken on purpose ([`Behaviour::broken_by`]).
+    /// An injected bug ([`Behaviour::broken_by`]).
     pub defect: Option<Defect>,
 }
 
-/// 8.0.0-rc1, the version with the defect.
+/// 8.0.0-rc1, which has the redirect loop of issue 821.
 pub(super) const RC1: Behaviour = Behaviour {
     name: "8.0.0-rc1",
     aliases: &["none"],
@@ -281,7 +283,7 @@ pub(super) const V8_0_1: Behaviour = Behaviour {
     ..RC1
 };
 
-/// 8.0.5 to 8.0.9 changed nothing that the model has of a standalone server.
+/// 8.0.5 to 8.0.9 changed no modelled rule of a standalone server.
 pub(super) const V8_0_9: Behaviour = Behaviour {
     name: "8.0.9",
     aliases: &["8.0.5"],
@@ -306,8 +308,8 @@ pub(super) const V8_1_1: Behaviour = Behaviour {
     ..V8_0_9
 };
 
-/// 8.1 changed little of what the model has of a standalone server. (PR 2117 is of June 2025,
-/// after 8.1.0; 8.1.8 has it.)
+/// 8.1 changed few modelled rules of a standalone server. PR 2117 dates from June 2025, after
+/// 8.1.0; 8.1.8 includes it.
 pub(super) const V8_1: Behaviour = Behaviour {
     name: "8.1",
     aliases: &["8.1.8"],
@@ -337,8 +339,8 @@ pub(super) const V9_0: Behaviour = Behaviour {
     ..V8_1
 };
 
-/// 9.1 takes dual-channel resynchronizations for successes, begins empty streams with a PING, and
-/// words an error otherwise.
+/// 9.1 accepts a dual-channel resync in a failover, starts an empty stream with a PING, and rewords
+/// an error.
 pub(super) const V9_1: Behaviour = Behaviour {
     name: "9.1",
     aliases: &["9.1.0", "9.1.1", "9.1.2"],
@@ -353,7 +355,7 @@ pub(super) const V9_1: Behaviour = Behaviour {
     ..V9_0
 };
 
-/// 9.2 is known from its source alone, and only in part.
+/// 9.2 is modelled from its source only, and only in part.
 pub(super) const V9_2: Behaviour = Behaviour {
     name: "9.2",
     aliases: &["9.2.0"],
@@ -408,8 +410,8 @@ pub(super) const V6_2: Behaviour = Behaviour {
     ..V7_2_7
 };
 
-/// The behaviours that have a name of their own: the versions, and combinations that were proposed
-/// or merged as one. [`Behaviour::find`] knows every other combination too.
+/// The named behaviours: the versions, and the combinations that were proposed or merged as a unit.
+/// [`Behaviour::find`] also resolves every other combination.
 pub static BEHAVIOURS: &[Behaviour] = &[
     V6_2_7,
     V6_2,
@@ -472,12 +474,11 @@ pub static BEHAVIOURS: &[Behaviour] = &[
 ];
 
 impl Behaviour {
-    /// The same with other rules of cluster mode.
     const fn in_cluster(self, cluster: ClusterRules) -> Behaviour {
         Behaviour { cluster, ..self }
     }
 
-    /// The same with a remedy: the one place that says which rule each remedy changes.
+    /// Applies `remedy`. This is the only place that maps remedies to rules.
     pub(super) const fn with(self, remedy: Remedy) -> Behaviour {
         let with = Behaviour {
             remedies: self.remedies.with(remedy),

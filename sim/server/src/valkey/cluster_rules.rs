@@ -1,86 +1,88 @@
-//! What versions do differently in cluster mode, as data. All of it is in `cluster_legacy.c`;
-//! each field names the pull request that brought the rule.
+//! Version differences in cluster mode, as data.
+//!
+//! All of them are in `cluster_legacy.c`. Each field names the pull request that introduced it.
 
-/// How long a replica waits, after its primary has failed, until it asks for votes.
+/// The delay between the failure of a primary and its replica's request for votes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ElectionDelay {
-    /// Half a second, up to another half by chance, and a second for each replica that ranks
-    /// better (up to 8.1).
+    /// 500 ms, plus up to 500 ms at random, plus 1 s for each replica with a better rank (up to
+    /// 8.1).
     HalfASecond,
-    /// The same with a thirtieth of the node time-out for half a second, if that is less, and half
-    /// a second more for a replica without data (9.0, PR 2449).
+    /// The same, with a thirtieth of the node timeout in place of 500 ms if that is less. A replica
+    /// without data waits another 500 ms (9.0, PR 2449).
     ByNodeTimeout {
-        /// Whether the process survives a node time-out of less than 30 ms, whose thirtieth is
-        /// zero: 9.0.0 divides by it.
+        /// The process survives a node timeout below 30 ms, whose thirtieth is zero. 9.0.0 divides
+        /// by it.
         survives_zero: bool,
     },
 }
 
-/// What a node makes of a packet in which a primary says that it is a replica now, under an epoch
-/// that is over.
+/// The handling of a packet in which a primary announces, under an outdated epoch, that it has
+/// become a replica.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum StalePackets {
-    /// It ignores what that says of the new primary, and believes the rest, if the sender's epoch
-    /// is greater (8.0.1).
+    /// If the sender's known epoch is greater, the node ignores the part about the new primary and
+    /// accepts the rest (8.0.1).
     Believed,
-    /// It drops the packet if the new primary's epoch is greater (PR 1777: 8.0.3, 8.1.1).
+    /// The node drops the packet if the new primary's epoch is greater (PR 1777: 8.0.3, 8.1.1).
     DroppedByPrimary,
-    /// It also does so if the sender's is (PR 2811: 9.1).
+    /// The node also drops it if the sender's epoch is greater (PR 2811: 9.1).
     DroppedByEither,
 }
 
-/// How a node counts who reports another as failing.
+/// The way a node counts failure reports.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum FailureReports {
-    /// Each report for twice the node time-out; only a voter's word takes one back (8.0).
+    /// Every report counts for twice the node timeout, and only a voting primary can withdraw its
+    /// report (8.0).
     OfAll,
-    /// Without those of nodes that do not vote any more; anybody can take back a report
-    /// (PR 1184: 8.1).
+    /// Reports from nodes that no longer vote are ignored, and any node can withdraw its report (PR
+    /// 1184: 8.1).
     OfVoters,
-    /// In whole seconds, rounded up, so that a report counts for up to a second longer
-    /// (PR 2277: 9.0).
+    /// Report times are rounded up to whole seconds, so a report counts for up to 1 s longer (PR
+    /// 2277: 9.0).
     BySecond,
 }
 
-/// When others learn that a node's role or epoch has changed.
+/// The point at which a node announces a change of its role or epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum News {
-    /// With its next PING or PONG, unless it was elected (8.0).
+    /// In its next PING or PONG, unless it was elected (8.0).
     WithNextPing,
-    /// At once: all get a PONG (PR 1295 and PR 1813: 8.1).
+    /// At once, by broadcasting a PONG (PR 1295 and PR 1813: 8.1).
     AtOnce,
-    /// Also of a replica whose primary has become one (9.0).
+    /// At once, and also when a replica leaves a primary that has become a replica (9.0).
     AlsoOfSubReplicas,
 }
 
-/// How nodes to gossip about are chosen.
+/// The selection of nodes for the gossip section of a packet.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum GossipChoice {
-    /// One by one, by chance (up to 9.0).
+    /// Each node is picked at random (up to 9.0).
     OneByOne,
-    /// In a row, from one chosen by chance (PR 3258: 9.1).
+    /// Consecutive nodes, from a random start (PR 3258: 9.1).
     InARow,
 }
 
-/// When a replica takes its election for lost, since too many voters have refused
+/// The test by which a replica abandons its election after refusals
 /// (`clusterProcessFailoverAuthNack`, 9.2).
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum LostElection {
-    /// When the voters, without as many as have failed and as many as have refused, are no majority.
-    /// Who refuses and then fails is subtracted twice, and who votes and then fails once (issue
-    /// 4626).
+    /// The voters, minus those that have failed, minus those that have refused, are not a majority.
+    /// A voter that refuses and then fails is subtracted twice, and one that votes and then fails
+    /// is subtracted once (issue 4626).
     ByNumbers,
-    /// When the votes that are there and the voters who can still give one are no majority
+    /// The votes received plus the voters that can still vote are not a majority
     /// ([`Remedy::AnswersByVoter`](super::Remedy::AnswersByVoter)).
     ByVoter,
 }
 
-/// Which refusals count against an election.
+/// The vote refusals that count against an election.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum CountedRefusals {
     /// All of them (9.2).
     All,
-    /// Those whose reason is gone in the next epoch
+    /// Only those whose reason no longer applies in the next epoch
     /// ([`Remedy::CurableRefusals`](super::Remedy::CurableRefusals)).
     Curable,
 }
@@ -88,96 +90,93 @@ pub enum CountedRefusals {
 /// The rules of cluster mode in which versions differ.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ClusterRules {
-    /// How long a replica waits until it asks for votes.
+    /// The delay before a replica asks for votes.
     pub election_delay: ElectionDelay,
-    /// Whether replicas of several failed primaries wait for each other (PR 1018).
+    /// Replicas of different failed primaries stagger their elections (PR 1018).
     pub failed_primary_rank: bool,
-    /// Whether a replica plans its election in the turn in which it learns of the FAIL, and not in
+    /// A replica schedules its election in the turn in which it learns of the FAIL, rather than in
     /// the next `clusterCron` (PR 2209).
     pub planned_at_fail: bool,
-    /// Whether the best replica asks for votes at once if all others know of the FAIL, and gets
-    /// them from who does not (PR 2227).
+    /// The best-ranked replica asks for votes at once if all other replicas know of the FAIL. It
+    /// also gets votes from primaries that do not know yet (PR 2227).
     pub best_replica_at_once: bool,
-    /// Whether a replica that has another primary still says that its primary has failed, which
-    /// makes a later election seem agreed on (until PR 4533).
+    /// A replica keeps its primary-failed flag after it changes primary, so a later election
+    /// appears to be agreed (until PR 4533).
     pub stale_fail_flag: bool,
-    /// Whether an election is given up when another node has its epoch or a later one (PR 1339).
+    /// A replica resets its election when another node has the same or a later epoch (PR 1339).
     pub reset_by_foreign_epoch: bool,
-    /// Whether a primary votes once in twice the node time-out only for the replicas of another
+    /// A primary votes for the replicas of a given primary at most once in twice the node timeout
     /// (until PR 1305 and PR 1356).
     pub votes_are_rationed: bool,
-    /// Whether who is refused for its slots' old epoch is told of their owner (PR 2178).
+    /// A candidate that is refused for stale slot epochs gets an UPDATE that names the slots' owner
+    /// (PR 2178).
     pub refusal_with_update: bool,
-    /// Whether a refusal is a message, and an election that cannot be won any more is held again
-    /// at once (`FAILOVER_AUTH_NACK`, PR 3833 and PR 4654).
+    /// Voters send their refusals, and a replica restarts at once an election that it can no longer
+    /// win (`FAILOVER_AUTH_NACK`, PR 3833 and PR 4654).
     pub refusal_is_told: bool,
-    /// When refusals make an election a lost one.
+    /// The test for abandoning an election.
     pub lost_election: LostElection,
-    /// Which refusals count.
+    /// The refusals that count against an election.
     pub counted_refusals: CountedRefusals,
-    /// Whether a vote counts that comes before the replica has asked for votes again: it is one for
-    /// the last epoch, and helps to win the next (every version).
+    /// A vote that arrives between two elections counts for the second, although it was cast in the
+    /// epoch of the first (every version).
     pub late_votes: bool,
-    /// Whether a primary that was started again votes before it takes the cluster for healthy
-    /// (until PR 1032).
+    /// A restarted primary votes before it considers the cluster healthy (until PR 1032).
     pub restarted_votes: bool,
-    /// Whether a manual failover resets the election that is under way (PR 1274), and one with
-    /// `FORCE` begins in the same turn (PR 1067).
+    /// A manual failover resets the election in progress (PR 1274), and with `FORCE` it starts in
+    /// the same turn (PR 1067).
     pub manual_resets_election: bool,
-    /// Whether a manual failover's election is planned and begun in one turn (PR 1081).
+    /// A manual failover schedules and starts its election in one turn (PR 1081).
     pub manual_in_one_turn: bool,
-    /// Whether `cluster-manual-failover-timeout` exists (PR 1690).
+    /// `cluster-manual-failover-timeout` exists (PR 1690).
     pub manual_timeout_option: bool,
-    /// Whether each voter counts the reports of a failure when it notices one itself (PR 1061).
+    /// A voting primary counts the failure reports as soon as it marks a node `PFAIL` (PR 1061).
     pub fail_checked_at_pfail: bool,
-    /// How reports of a failure are counted.
+    /// The way failure reports are counted.
     pub failure_reports: FailureReports,
-    /// Whether connections to a lost node are rationed (PR 2154).
+    /// Reconnects to an unreachable node are throttled (PR 2154).
     pub dials_are_rationed: bool,
-    /// Whether a connection on which a PING is not answered for the node time-out is renewed,
-    /// whatever else comes in (PR 4171).
+    /// A link whose PING is unanswered for the node timeout is reopened, even if other data arrive
+    /// on it (PR 4171).
     pub renewed_despite_data: bool,
-    /// How nodes to gossip about are chosen.
+    /// The selection of nodes for gossip.
     pub gossip_choice: GossipChoice,
-    /// Whether a node believes when others have heard of one that it cannot reach itself (until
-    /// PR 2512).
+    /// A node accepts gossiped PONG times for a node that it cannot reach itself (until PR 2512).
     pub gossip_about_lost: bool,
-    /// When others learn that a node's role or epoch has changed.
+    /// The point at which a change of role or epoch is announced.
     pub news: News,
-    /// Whether a primary that says it is a replica now keeps its slots until another claims them
-    /// (8.0). Before, they have no owner meanwhile, and who hears it takes the cluster for down
-    /// (`clusterProcessPacket`).
+    /// A primary that announces its demotion keeps its slots until another node claims them (8.0).
+    /// In earlier versions the slots have no owner meanwhile, so the receiver considers the cluster
+    /// down (`clusterProcessPacket`).
     pub slots_outlive_role: bool,
-    /// Whether a replica that joins another shard still counts with its place in the old one's
-    /// history until it has the new data (until PR 885).
+    /// A replica that joins another shard keeps reporting its offset from the old shard until it
+    /// has the new data (until PR 885).
     pub keeps_old_place: bool,
-    /// Whether an old primary's word that it follows the new one moves its slots there (PR 2301).
+    /// A demoted primary's announcement of its new primary also moves its slots there (PR 2301).
     pub slots_by_old_primary: bool,
-    /// Old news.
+    /// The handling of outdated demotion announcements.
     pub stale_packets: StalePackets,
-    /// Whether a replica sends clients that declared the capability on with commands that have no
-    /// key (PR 3505).
+    /// A replica redirects keyless commands of clients with the redirect capability (PR 3505).
     pub keyless_redirect: bool,
-    /// Whether a script's write is held against the table of slots before it is held against the
-    /// node's role (measured with 9.1.2; `scriptCall` of 8.0.1, script.c, has the other order).
+    /// A script's write is checked against slot ownership before the node's role (measured with
+    /// 9.1.2; `scriptCall` of 8.0.1, script.c, has the opposite order).
     pub script_slots_first: bool,
-    /// Whether a replica that is started again still has the epoch that it had as a primary (until
-    /// redis PR 10798).
+    /// A restarted replica keeps the epoch that it had as a primary (until redis PR 10798).
     pub replicas_keep_epochs: bool,
-    /// Whether all nodes forget whom one has forgotten (`CLUSTER FORGET`, 7.2).
+    /// `CLUSTER FORGET` propagates to all nodes (7.2).
     pub forgotten_by_all: bool,
-    /// Whether a node that the other does not connect to gets a MEET, so that a forgotten one comes
-    /// back (PR 1307).
+    /// A node sends MEET to a peer that does not connect back, so a forgotten node rejoins (PR
+    /// 1307).
     pub greets_again: bool,
-    /// Whether `CLUSTER MIGRATESLOTS` exists (PR 1949).
+    /// `CLUSTER MIGRATESLOTS` exists (PR 1949).
     pub atomic_slot_migration: bool,
-    /// Whether others hear that slots have moved in the turn in which they do
+    /// The target of a slot migration broadcasts its new slots in the turn in which it takes them
     /// ([`Remedy::SlotsToldAtOnce`](super::Remedy::SlotsToldAtOnce)).
     pub slots_told_at_once: bool,
-    /// Whether a manual failover waits for the end of a slot migration
+    /// A manual failover waits for the end of a slot migration
     /// ([`Remedy::FailoverAfterSlots`](super::Remedy::FailoverAfterSlots)).
     pub failover_after_slots: bool,
-    /// Whether a node that joins another shard stands for election only once it has had its data
+    /// A node that joins another shard stands for election only after it has synced
     /// ([`Remedy::StandsWhenSynced`](super::Remedy::StandsWhenSynced)).
     pub stands_when_synced: bool,
 }
@@ -202,7 +201,7 @@ impl ClusterRules {
         ..ClusterRules::V8_0_1
     };
 
-    /// 8.0.1 to 8.0.4. (8.0.3 and 8.0.4 drop stale packets already.)
+    /// 8.0.1 to 8.0.4, although 8.0.3 and 8.0.4 already drop stale packets.
     pub(super) const V8_0_1: ClusterRules = ClusterRules {
         election_delay: ElectionDelay::HalfASecond,
         failed_primary_rank: false,
@@ -251,7 +250,7 @@ impl ClusterRules {
         ..ClusterRules::V8_0_1
     };
 
-    /// 8.1.0 and 8.1.1. (8.1.0 believes stale packets still.)
+    /// 8.1.0 and 8.1.1, although 8.1.0 still accepts stale packets.
     pub(super) const V8_1_1: ClusterRules = ClusterRules {
         greets_again: true,
         failed_primary_rank: true,
@@ -300,7 +299,7 @@ impl ClusterRules {
         ..ClusterRules::V9_0
     };
 
-    /// 9.2, as far as its source was read.
+    /// 9.2, modelled in part from its source.
     pub(super) const V9_2: ClusterRules = ClusterRules {
         stale_fail_flag: false,
         refusal_is_told: true,

@@ -1,5 +1,6 @@
-//! Behaviours by name: `BASE[+REMEDY…]`, read, checked, and kept so that one combination is one
-//! behaviour for the whole process.
+//! Parsing of behaviour names (`BASE[+REMEDY…]`), with error messages.
+//!
+//! Combinations are interned, so equal ones are the same `&'static Behaviour`.
 
 use std::sync::Mutex;
 
@@ -8,10 +9,10 @@ use super::behaviour::{BEHAVIOURS, Behaviour};
 use super::defect::Defect;
 use super::remedy::{Axis, Remedies, Remedy};
 
-/// What is wrong with a behaviour's name.
+/// An error in the name of a behaviour.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CombinationError {
-    /// The name, or what stands before the first `+`, is no behaviour's.
+    /// The name, or its part before the first `+`, is not a known behaviour.
     Unknown(String),
     /// There is no such remedy.
     UnknownRemedy(String),
@@ -21,20 +22,20 @@ pub enum CombinationError {
     Twice(Remedy),
     /// Two remedies change the same rule.
     Contradiction(Remedy, Remedy),
-    /// The version has the remedy in it.
+    /// The version already includes the remedy.
     InBase(Remedy, Base),
-    /// The version has another remedy for the same rule in it: the first is asked for, the second
-    /// is there.
+    /// The requested remedy (first) changes the same rule as one that the version includes
+    /// (second).
     ContradictsBase(Remedy, Remedy, Base),
-    /// The remedy is about redirects, and the version has none.
+    /// The remedy changes redirects, which the version does not have.
     NeedsCapa(Remedy, Base),
-    /// The remedy is about refusals of votes, and the version does not tell them.
+    /// The remedy needs vote refusals, which the version does not send.
     NeedsRefusals(Remedy, Base),
-    /// The remedy is about `CLUSTER MIGRATESLOTS`, and the version does not have it.
+    /// The remedy needs `CLUSTER MIGRATESLOTS`, which the version does not have.
     NeedsMigrations(Remedy, Base),
 }
 
-/// The remedy for a rule that a version has in it.
+/// Returns the remedy that `base` already includes for `axis`.
 const fn built_in(base: Base, axis: Axis) -> Option<Remedy> {
     match (base, axis) {
         (Base::V6_2_7 | Base::V6_2 | Base::V7_2_7 | Base::V8_0_0Rc1, _) => None,
@@ -55,7 +56,7 @@ const fn built_in(base: Base, axis: Axis) -> Option<Remedy> {
     }
 }
 
-/// Adds a remedy to a behaviour's, if they go together.
+/// Adds `remedy` to `remedies`, if it is compatible with them and with `base`.
 fn joined(base: Base, remedies: Remedies, remedy: Remedy) -> Result<Remedies, CombinationError> {
     if remedies.has(remedy) {
         return Err(CombinationError::Twice(remedy));
@@ -80,16 +81,16 @@ fn joined(base: Base, remedies: Remedies, remedy: Remedy) -> Result<Remedies, Co
     }
 }
 
-/// Combinations that somebody has asked for and that have no name of their own.
+/// The interned combinations that are not in [`BEHAVIOURS`].
 static COMBINATIONS: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
-/// The one behaviour of a combination that is in order.
+/// Returns the unique behaviour for a valid combination.
 fn interned(base: Base, remedies: Remedies) -> &'static Behaviour {
     let is = |known: &&Behaviour| known.base == base && known.remedies == remedies;
     if let Some(named) = BEHAVIOURS.iter().find(is) {
         return named;
     }
-    // A panic elsewhere cannot have left the list half-written: it is only pushed to.
+    // The list is only pushed to, so a panic cannot have left it inconsistent.
     let mut known = COMBINATIONS
         .lock()
         .unwrap_or_else(std::sync::PoisonError::into_inner);
@@ -99,7 +100,7 @@ fn interned(base: Base, remedies: Remedies) -> &'static Behaviour {
     let joined = |part: fn(Remedy) -> &'static str, between: &str| {
         remedies.iter().map(part).collect::<Vec<_>>().join(between)
     };
-    // Kept for the life of the process, once for each of the few thousand sets.
+    // The leak is bounded: there are a few thousand combinations, and each is created once.
     let keep = |text: String| -> &'static str { Box::leak(text.into_boxed_str()) };
     let version = base.name();
     let rules = remedies
@@ -121,14 +122,16 @@ fn interned(base: Base, remedies: Remedies) -> &'static Behaviour {
 }
 
 impl Behaviour {
-    /// The behaviour of that name: one of [`BEHAVIOURS`] by name or alias, or by the number of a
-    /// release that follows it, such as `8.0.7`; or one of them with remedies behind it,
-    /// `8.0.1+target-holds+idempotent-promotion`, in any order. The same combination is always the
-    /// same behaviour, however it is written. Any of these may be broken on purpose:
-    /// `8.0.1 but pause-lifted-early`.
+    /// Looks up a behaviour. These forms are accepted:
+    ///
+    /// - a name or alias in [`BEHAVIOURS`], or a release number such as `8.0.7`;
+    /// - one of those with remedies in any order: `8.0.1+target-holds+idempotent-promotion`;
+    /// - any of the above with a defect: `8.0.1 but pause-lifted-early`.
+    ///
+    /// All spellings of a combination return the same reference.
     ///
     /// # Errors
-    /// Which part of the name is wrong, and why.
+    /// Returns the invalid part of the name and the reason.
     pub fn find(name: &str) -> Result<&'static Behaviour, CombinationError> {
         if let Some((sound, defect)) = name.split_once(Defect::BUT) {
             let sound = Behaviour::find(sound)?;
@@ -156,12 +159,12 @@ impl Behaviour {
         Ok(interned(start.base, remedies))
     }
 
-    /// The behaviour of that name, if there is one: [`find`](Self::find) without the reason.
+    /// Like [`find`](Self::find), but discards the error.
     pub fn named(name: &str) -> Option<&'static Behaviour> {
         Behaviour::find(name).ok()
     }
 
-    /// The remedies that can be added to this one.
+    /// Returns the remedies that can be added to this behaviour.
     pub fn open_to(&self) -> Vec<Remedy> {
         let fits = |remedy: &Remedy| joined(self.base, self.remedies, *remedy).is_ok();
         Remedy::ALL.into_iter().filter(fits).collect()

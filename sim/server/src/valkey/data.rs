@@ -1,4 +1,4 @@
-//! What a server holds: the keys, and which of the run's writes have reached it.
+//! A server's dataset: its keys, and the set of the run's writes that it has applied.
 
 use std::collections::BTreeMap;
 
@@ -14,39 +14,39 @@ pub enum Value {
     /// No such key.
     #[default]
     Absent,
-    /// A string, known by the write that set it.
+    /// A string, identified by the write that set it.
     Text(WriteId),
     /// A counter.
     Number(u32),
-    /// A list, by its place in the data's lists.
+    /// A list, as an index into the dataset's lists.
     List(u32),
     /// A stream with this many entries.
     Stream(u32),
 }
 
-/// What carrying out a write came to.
+/// The result of applying a write.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Execution {
-    /// These data did not have it yet, or it is no client's.
+    /// The dataset did not contain the write, or the write is not a client's.
     First,
-    /// They had: a client has sent it again.
+    /// The dataset already contained the write, because a client resent it.
     Again {
-        /// Whether it changed anything this time.
+        /// The repetition changed the data.
         changed: bool,
     },
 }
 
-/// The values in a run's replies to `MGET`, by [`Elements`]. Messages are too small to carry them.
+/// The values of a run's `MGET` replies, indexed by [`Elements`]. They do not fit into a message.
 #[derive(Clone, Debug, Default)]
 pub struct ElementLog(Vec<Value>);
 
 impl ElementLog {
-    /// Forgets everything but the memory it holds.
+    /// Removes all values and keeps the allocation.
     pub fn clear(&mut self) {
         self.0.clear();
     }
 
-    /// Keeps the values of a reply.
+    /// Stores the values of a reply.
     pub fn keep(&mut self, values: impl Iterator<Item = Value>) -> Elements {
         let first = self.0.len();
         self.0.extend(values);
@@ -56,32 +56,33 @@ impl ElementLog {
         }
     }
 
-    /// Bytes that they take.
+    /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
         memory::of_list::<Value>(self.0.len())
     }
 
-    /// The values of a reply.
+    /// Returns the values of a reply.
     pub fn values(&self, elements: Elements) -> &[Value] {
         &self.0[elements.first as usize..][..usize::from(elements.count)]
     }
 }
 
-/// The keys and values of a server, with the set of writes that made them.
+/// The keys and values of a server, with the set of writes that produced them.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Data {
     values: Vec<Value>,
-    /// The keys of real clients, whose numbers lie far apart.
+    /// The keys of real clients, whose numbers are sparse.
     named: BTreeMap<u32, Value>,
     lists: Vec<Vec<WriteId>>,
     free_lists: Vec<u32>,
     /// One bit per write of the run.
     applied: Vec<u64>,
     expires: Expires,
-    /// Slots whose keys are coming from another shard: clients are sent there for them
-    /// (`kvstoreSetIsImporting`, 9.0).
+    /// Slots that are being imported. Their source still serves clients (`kvstoreSetIsImporting`,
+    /// 9.0).
     importing: Vec<SlotRange>,
-    /// Each write's key, if keys can go to another shard, and their writes with them.
+    /// The key of each write. Tracked only if slots can migrate, so that writes move with their
+    /// keys.
     by_key: Option<Vec<(u32, WriteId)>>,
 }
 
@@ -90,7 +91,7 @@ pub struct Data {
 pub struct WrongType;
 
 impl Data {
-    /// Forgets everything but the memory it holds.
+    /// Removes all data and keeps the allocations.
     pub fn clear(&mut self) {
         self.values.clear();
         self.named.clear();
@@ -101,14 +102,15 @@ impl Data {
             writes.clear();
         }
         self.free_lists.clear();
-        // The first is taken first, as if there were none yet.
+        // Reversed, so that lists are reused in the order in which a new dataset allocates them.
         for (index, list) in self.lists.iter_mut().enumerate().rev() {
             list.clear();
             self.free_lists.push(index as u32);
         }
     }
 
-    /// Bytes that it takes. An element of a list is one of the writes, of which the run has so many.
+    /// Returns the memory in use, in bytes. Each list element is a write, so the number of writes
+    /// bounds their count.
     pub(crate) fn memory(&self) -> u64 {
         let elements = if self.lists.is_empty() {
             0
@@ -124,7 +126,7 @@ impl Data {
             + memory::of_list::<(u32, WriteId)>(self.by_key.as_ref().map_or(0, Vec::len))
     }
 
-    /// Makes this a copy of `other`, reusing the memory it holds.
+    /// Makes this a copy of `other`, reusing its allocations.
     pub(crate) fn copy_from(&mut self, other: &Data) {
         self.values.clone_from(&other.values);
         self.named.clone_from(&other.named);
@@ -136,17 +138,17 @@ impl Data {
         self.by_key.clone_from(&other.by_key);
     }
 
-    /// Notes from now on which key each write is to.
+    /// Starts tracking the key of each write.
     pub(super) fn keep_writes_by_key(&mut self) {
         self.by_key.get_or_insert_default();
     }
 
-    /// Slots whose keys are coming from another shard.
+    /// Returns the slots that are being imported.
     pub(super) fn importing(&self) -> &[SlotRange] {
         &self.importing
     }
 
-    /// Takes over keys as `from` has them, with all the writes that made them.
+    /// Copies the selected keys from `from`, with the writes that produced them.
     pub(super) fn import(&mut self, from: &Data, is_one: impl Fn(u32) -> bool) {
         for key in from.keys().filter(|key| is_one(*key)) {
             self.remove(key);
@@ -175,7 +177,7 @@ impl Data {
         }
     }
 
-    /// The writes that made some keys, one bit each.
+    /// Returns the writes to the selected keys, as a bitmap.
     pub(super) fn writes_on(&self, is_one: impl Fn(u32) -> bool) -> Vec<u64> {
         let mut writes = vec![0; self.applied.len()];
         let all = self.by_key.iter().flatten();
@@ -185,7 +187,7 @@ impl Data {
         writes
     }
 
-    /// A key was given up, and the writes that made it are gone.
+    /// Removes the writes to a key that has moved to another shard.
     fn forget_writes(&mut self, key: u32) {
         let Some(writes) = &mut self.by_key else {
             return;
@@ -199,7 +201,7 @@ impl Data {
         });
     }
 
-    /// The value of `key`, whether its time is up or not.
+    /// Returns the value of `key`, even if it has expired.
     #[inline]
     pub fn get(&self, key: u32) -> Value {
         let value = self.values.get(key as usize);
@@ -207,25 +209,25 @@ impl Data {
         value.copied().unwrap_or_default()
     }
 
-    /// The keys that there are.
+    /// Returns all keys, including expired ones.
     pub fn keys(&self) -> impl Iterator<Item = u32> + '_ {
         let named = self.named.iter().map(|(key, value)| (*key, value));
         let all = (0..).zip(&self.values).chain(named);
         all.filter_map(|(key, value)| (*value != Value::Absent).then_some(key))
     }
 
-    /// A key whose time is up at `now`, in milliseconds since the run's start; the earliest.
+    /// Returns the key that expired first. `now` is in milliseconds since the start of the run.
     pub(crate) fn first_expired(&self, now: u32) -> Option<u32> {
         self.expires.first_due(now)
     }
 
-    /// Whether the time of `key` is up (`keyIsExpired`).
+    /// `keyIsExpired`
     #[inline]
     pub(crate) fn is_expired(&self, key: u32, now: u32) -> bool {
         self.expires.get(key).is_some_and(|at| at <= now)
     }
 
-    /// Elements of the list at `key`; zero if there is none.
+    /// Returns the length of the list at `key`, or zero if it is not a list.
     pub fn list_len(&self, key: u32) -> usize {
         match self.get(key) {
             Value::List(list) => self.lists[list as usize].len(),
@@ -233,14 +235,14 @@ impl Data {
         }
     }
 
-    /// Whether `write` has reached this server.
+    /// Returns whether `write` has been applied.
     #[inline]
     pub fn has(&self, write: WriteId) -> bool {
         let word = self.applied.get((write.0 / 64) as usize);
         word.is_some_and(|word| word & (1 << (write.0 % 64)) != 0)
     }
 
-    /// The writes that these have and `other` data have not, one bit each.
+    /// Returns the writes that this dataset has and `other` lacks, as a bitmap.
     pub(super) fn without(&self, other: &Data) -> Vec<u64> {
         let theirs = other.applied.iter().copied().chain(std::iter::repeat(0));
         let pairs = self.applied.iter().zip(theirs);
@@ -255,7 +257,7 @@ impl Data {
         }
     }
 
-    /// Notes that `write` has reached this server. Returns whether it had before.
+    /// Marks `write` as applied, and returns whether it already was.
     #[inline]
     fn mark(&mut self, write: WriteId) -> bool {
         if write == WriteId::NONE {
@@ -287,7 +289,7 @@ impl Data {
         &mut self.values[key as usize]
     }
 
-    /// The list at `key`, which is created if it does not exist.
+    /// Returns the list at `key`, creating it if the key is absent.
     fn list(&mut self, key: u32) -> Result<&mut Vec<WriteId>, WrongType> {
         let list = match *self.slot(key) {
             Value::List(list) => list,
@@ -311,11 +313,10 @@ impl Data {
         }
     }
 
-    /// Carries out one operation of the replication stream. On a primary this is how a command
-    /// is executed, on a replica how it follows.
+    /// Applies an operation of the replication stream. Primaries execute commands through this too.
     ///
     /// # Errors
-    /// If the key holds another kind of value; nothing is changed then.
+    /// Fails without a change if the key holds another type of value.
     #[inline]
     pub fn apply(&mut self, op: ReplOp) -> Result<Execution, WrongType> {
         let execution = self.carry_out(op)?;
@@ -328,7 +329,7 @@ impl Data {
     #[cold]
     fn note_key(&mut self, op: ReplOp) {
         match (op, op.key(), op.write(), &mut self.by_key) {
-            // Nobody asked for it: the slot is another shard's.
+            // A DEL without a client's write: the slot has moved to another shard.
             (ReplOp::Del(key, WriteId::NONE), ..) => self.forget_writes(key),
             (_, Some(key), Some(write), Some(writes)) if write != WriteId::NONE => {
                 writes.push((key, write));
@@ -351,8 +352,8 @@ impl Data {
                 *value = match *value {
                     Value::Absent => Value::Number(1),
                     Value::Number(n) => Value::Number(n.wrapping_add(1)),
-                    // A string that is no number: the mix of a scenario decides keys' kinds, so
-                    // this is an application's error.
+                    // The scenario's mix fixes the type of each key, so this is an application
+                    // error.
                     Value::Text(_) | Value::List(_) | Value::Stream(_) => return Err(WrongType),
                 };
                 Ok(self.execution(write, true))
@@ -418,7 +419,7 @@ impl Data {
                 self.importing.retain(|importing| *importing != slots);
                 Ok(Execution::First)
             }
-            // The keys are in a snapshot: `import`.
+            // The keys of an `Import` are in a snapshot, and `import` copies them.
             ReplOp::Import(..)
             | ReplOp::Ping
             | ReplOp::GetAck
@@ -494,7 +495,7 @@ mod tests {
         for (end, write) in [(ReplOp::LPush as fn(_, _) -> _, 1), (ReplOp::RPush, 2)] {
             data.apply(end(1, WriteId(write))).expect("a list");
         }
-        // What came in on the left goes first, as for BLPOP.
+        // BLPOP pops the element that was pushed on the left first.
         assert_eq!(data.list(1), Ok(&mut vec![WriteId(2), WriteId(1)]));
         data.apply(ReplOp::FlushAll(WriteId(3))).expect("no key");
         assert_eq!((data.list_len(1), data.keys().count()), (0, 0));

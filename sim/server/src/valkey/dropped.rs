@@ -1,34 +1,34 @@
-//! Writes that a server had and has no more: what became of the ones that were lost.
+//! A log of the writes that a server has dropped, used to explain lost writes.
 
 use super::address::Addr;
 use super::data::Data;
 use super::message::WriteId;
 use rebound_engine::{Time, memory};
 
-/// Why a server has other data than before.
+/// The reason why a server dropped writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Replaced {
-    /// It has loaded its primary's snapshot.
+    /// It loaded its primary's snapshot.
     BySnapshot {
-        /// The primary.
+        /// The primary's address.
         of: Addr,
     },
-    /// Its process was started again, with what its disk had.
+    /// It restarted and loaded the data on its disk.
     ByRestart,
-    /// It has deleted the keys of slots that another shard has taken.
+    /// It deleted the keys of slots that another shard took over.
     WithSlots,
 }
 
-/// The writes that a server had, and had no more after its data were replaced.
+/// The writes that a server lost when its data were replaced.
 #[derive(Clone, Debug, Hash)]
 pub struct Dropped {
-    /// When.
+    /// The time of the replacement.
     pub at: Time,
-    /// How.
+    /// The cause of the replacement.
     pub how: Replaced,
-    /// The length of its history until then, in bytes.
+    /// The replication offset before the replacement.
     pub before: u64,
-    /// The length of its history from then on, in bytes.
+    /// The replication offset after the replacement.
     pub after: u64,
     /// One bit per write of the run.
     writes: Vec<u64>,
@@ -48,19 +48,20 @@ impl Dropped {
         dropped.0.pop()
     }
 
-    /// Whether a write was among them.
+    /// Returns whether `write` is among the dropped writes.
     pub fn has(&self, write: WriteId) -> bool {
         let word = self.writes.get((write.0 / 64) as usize);
         word.is_some_and(|word| word & (1 << (write.0 % 64)) != 0)
     }
 }
 
-/// All that a server has dropped in a run.
+/// All writes that a server has dropped in a run.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct DroppedWrites(Vec<Dropped>);
 
 impl DroppedWrites {
-    /// Data are about to be replaced by others.
+    /// Records the writes that `old` has and `new` lacks. Each is paired with its replication
+    /// offset.
     pub(super) fn note(
         &mut self,
         (at, how): (Time, Replaced),
@@ -70,7 +71,7 @@ impl DroppedWrites {
         self.add((at, how), (before, after), old.without(new));
     }
 
-    /// These writes are gone.
+    /// Records a bitmap of dropped writes, unless it is empty.
     pub(super) fn add(
         &mut self,
         (at, how): (Time, Replaced),
@@ -96,7 +97,7 @@ impl DroppedWrites {
         self.0.clear();
     }
 
-    /// Bytes that they take.
+    /// Returns the memory in use, in bytes.
     pub(super) fn memory(&self) -> u64 {
         let writes = self.0.iter().map(|dropped| dropped.writes.len()).sum();
         memory::of_list::<Dropped>(self.0.len()) + memory::of_list::<u64>(writes)

@@ -1,16 +1,15 @@
-//! Epochs: how often the primary has changed, as far as a node knows.
+//! Redirect epochs: the number of primary changes that a node knows of.
 
 use rebound_engine::{Hashed, HashedBytes, HashedDraw};
 use std::fmt;
 use std::num::NonZeroU16;
 
 /// The number that a redirect carries under
-/// [`Remedy::EpochRedirect`](super::Remedy::EpochRedirect): of two redirects, the one with the
-/// higher number was said with later knowledge.
+/// [`Remedy::EpochRedirect`](super::Remedy::EpochRedirect). Of two redirects, the one with the
+/// higher epoch is more recent.
 ///
-/// It has 16 bits, so that messages stay small. A node that has seen 65,535 changes of role stays
-/// there; all its redirects are then alike, and clients back off before they believe one that
-/// differs.
+/// It has 16 bits to keep messages small, and saturates after 65,535 role changes. All redirects of
+/// the node then have the same epoch, so clients back off before they follow a conflicting one.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Epoch(NonZeroU16);
 
@@ -26,15 +25,15 @@ impl Hashed for Epoch {
 }
 
 impl Epoch {
-    /// That of a process which has found none on its disk.
+    /// The epoch of a process that finds none on its disk.
     pub const FIRST: Epoch = Epoch(NonZeroU16::MIN);
 
-    /// The one after it.
+    /// Returns the next epoch, saturating at the maximum.
     pub const fn next(self) -> Epoch {
         Epoch(self.0.saturating_add(1))
     }
 
-    /// As a number, never zero.
+    /// Returns the epoch as a non-zero number.
     pub const fn number(self) -> u16 {
         self.0.get()
     }

@@ -1,10 +1,10 @@
-//! The keys that have a time to live (`db->expires`). Times are milliseconds since the run's start.
+//! Key expiry times (`db->expires`), in milliseconds since the start of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::memory;
 
-/// When each key's time is up, by key and by time: real clients give thousands of keys one.
+/// Expiry times, indexed by key and by time because real clients set thousands of them.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Expires {
     by_key: BTreeMap<u32, u32>,
@@ -32,7 +32,7 @@ impl Expires {
         }
     }
 
-    /// The key whose time was up first, if any is at `now`.
+    /// Returns the key that expired first, if any has by `now`.
     pub(super) fn first_due(&self, now: u32) -> Option<u32> {
         let (at, key) = *self.by_time.first()?;
         (at <= now).then_some(key)

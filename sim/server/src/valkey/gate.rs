@@ -1,10 +1,10 @@
-//! The gates of `processCommand`, and their orders.
+//! The gates (checks) of `processCommand`, and their order in each version.
 
 use rebound_engine::hashed;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
-/// A check of `processCommand` that can stop a command. Checks that the model cannot meet
-/// (ACL, memory, disk errors, busy scripts) are left out.
+/// A check in `processCommand` that can stop a command. Checks that cannot fail in the model (ACL,
+/// memory, disk errors, busy scripts) are omitted.
 #[derive(
     Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray, IntoStaticStr,
 )]
@@ -19,7 +19,7 @@ pub enum Gate {
     MinReplicas,
     /// A write on a read-only replica.
     ReadOnlyReplica,
-    /// A RESP2 subscriber may only say a few things.
+    /// A RESP2 subscriber may send only a few commands.
     PubSubContext,
     /// The link to the primary is down and `replica-serve-stale-data` is `no`.
     StaleData,
@@ -27,14 +27,14 @@ pub enum Gate {
     Loading,
     /// `CLIENT PAUSE`, or the pause of a failover (8.0.1, server.c:4134).
     ClientPause,
-    /// Cluster mode: another node serves the command's keys, or nobody does
-    /// (`getNodeByQuery`, 8.0.1, cluster.c:978). Standalone servers have no such gate.
+    /// Cluster mode only: another node serves the command's keys, or no node does
+    /// (`getNodeByQuery`, 8.0.1, cluster.c:978).
     ClusterRedirect,
-    /// `requirepass` is set and the connection has not said `AUTH` (8.0.1, `authRequired`). 9.0
-    /// asks before it checks whether the command exists (PR 1475).
+    /// `requirepass` is set and the client has not sent `AUTH` (8.0.1, `authRequired`). 9.0 checks
+    /// this before it looks up the command (PR 1475).
     Authentication,
-    /// The server has no such command (`lookupCommand`, 6.2.14, server.c:4027). Of those that the model
-    /// has, only 6.2 lacks some; real clients can say anything.
+    /// The server has no such command (`lookupCommand`, 6.2.14, server.c:4027). Only 6.2 lacks some
+    /// of the modelled commands, but real clients can send anything.
     UnknownCommand,
 }
 
@@ -44,13 +44,13 @@ impl Gate {
     /// Every gate.
     pub const ALL: [Gate; Gate::COUNT] = *Gate::VARIANTS.first_chunk().unwrap();
 
-    /// The name by which traces and reports call it.
+    /// Returns the name used in traces and reports.
     pub fn name(self) -> &'static str {
         self.into()
     }
 }
 
-/// The order of 6.2: that of 7.2, but some commands are unknown, and none is banned from MULTI.
+/// The order of 6.2: as in 7.2, but some commands are unknown, and MULTI allows all commands.
 pub(super) const ORDER_6_2: &[Gate] = &[
     Gate::UnknownCommand,
     Gate::Authentication,
@@ -102,8 +102,7 @@ pub(super) const ORDER_7_2_PAUSE_FIRST: &[Gate] = &[
     Gate::Loading,
 ];
 
-/// The order of 8.0: the redirect stands before everything that looks at the node's state, the
-/// pause last.
+/// The order of 8.0: the redirect precedes every check of the node's state, and the pause is last.
 pub(super) const ORDER_8_0: &[Gate] = &[
     Gate::Authentication,
     Gate::NoMulti,

@@ -1,62 +1,56 @@
-//! Hash slots: which part of a cluster's key space a key belongs to
-//! (8.0.1, `keyHashSlot`, cluster.c, and crc16.c).
+//! Cluster hash slots (8.0.1, `keyHashSlot` in cluster.c, and crc16.c).
 
 use rebound_engine::hashed;
 
-/// How many hash slots there are (`CLUSTER_SLOTS`).
+/// The number of hash slots (`CLUSTER_SLOTS`).
 pub const HASH_SLOTS: u16 = 16_384;
 
-/// The first of the keys that real clients have named. Their numbers carry their slots.
+/// The first key number for keys that real clients name. The number of such a key encodes its slot.
 pub(super) const NAMED_KEYS: u32 = 1 << 31;
 
-/// A hash slot of cluster mode, below [`HASH_SLOTS`]. (A server's or client's `ConnSlot` is a
-/// connection.)
+/// A cluster hash slot, below [`HASH_SLOTS`]. It is unrelated to `ConnSlot`, a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HashSlot(pub u16);
 
 hashed!(struct HashSlot(number));
 
-/// Slots in a row.
+/// An inclusive range of hash slots.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SlotRange {
-    /// The first.
+    /// The first slot.
     pub first: HashSlot,
-    /// The last.
+    /// The last slot, inclusive.
     pub last: HashSlot,
 }
 
 hashed!(struct SlotRange { first, last });
 
 impl SlotRange {
-    /// All that there are.
     pub(super) const ALL: SlotRange = SlotRange {
         first: HashSlot(0),
         last: HashSlot(HASH_SLOTS - 1),
     };
 
-    /// Whether a slot is one of them.
+    /// Returns whether the range contains `slot`.
     #[inline]
     pub fn contains(self, slot: HashSlot) -> bool {
         self.first <= slot && slot <= self.last
     }
 
-    /// Whether both have a slot.
     pub(super) fn overlaps(self, other: SlotRange) -> bool {
         self.first <= other.last && other.first <= self.last
     }
 
-    /// How many there are.
+    /// Returns the number of slots.
     pub fn count(self) -> u32 {
         u32::from(self.last.0 - self.first.0) + 1
     }
 
-    /// All of them, in order.
     pub(super) fn iter(self) -> impl Iterator<Item = HashSlot> {
         (self.first.0..=self.last.0).map(HashSlot)
     }
 }
 
-/// One slot.
 impl From<HashSlot> for SlotRange {
     fn from(slot: HashSlot) -> SlotRange {
         SlotRange {
@@ -66,7 +60,7 @@ impl From<HashSlot> for SlotRange {
     }
 }
 
-/// `1000-2000`
+/// Formats as `1000-2000`.
 impl std::fmt::Display for SlotRange {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}-{}", self.first.0, self.last.0)
@@ -74,7 +68,8 @@ impl std::fmt::Display for SlotRange {
 }
 
 impl HashSlot {
-    /// The slot of a key's text: that of its hash tag if it has one, `{…}` with something inside.
+    /// Returns the slot of a key. If the key has a non-empty `{…}` hash tag, only the tag is
+    /// hashed.
     pub fn of(text: &[u8]) -> HashSlot {
         let tag = text.iter().position(|byte| *byte == b'{').and_then(|open| {
             let rest = &text[open + 1..];
@@ -84,15 +79,15 @@ impl HashSlot {
         HashSlot(crc16(tag.unwrap_or(text)) % HASH_SLOTS)
     }
 
-    /// The number of the `nth` key, from zero, that real clients have named in this slot. A slot
-    /// has room for 131,072.
+    /// Returns the number of the `nth` key (from zero) that real clients name in this slot, or
+    /// `None` beyond 131,072 keys.
     pub fn named_key(self, nth: u32) -> Option<u32> {
         let before = nth.checked_mul(HASH_SLOTS.into())?;
         before.checked_add(NAMED_KEYS + u32::from(self.0))
     }
 
-    /// The slot of key number `key`, written `{tag}:key` with the tag `key / keys_per_tag`, so that
-    /// this many neighbours share a slot.
+    /// Returns the slot of key number `key`. Its name is `{tag}:key`, where the tag is `key /
+    /// keys_per_tag`, so that many consecutive keys share a slot.
     #[inline]
     pub fn of_key(key: u32, keys_per_tag: u32) -> HashSlot {
         if key >= NAMED_KEYS {
@@ -104,7 +99,7 @@ impl HashSlot {
     }
 }
 
-/// The checksums of the tags that most scenarios use.
+/// Precomputed checksums of the tags that most scenarios use.
 static FIRST_TAGS: [u16; 4_096] = {
     let mut sums = [0; 4_096];
     let mut tag = 0;
@@ -115,7 +110,7 @@ static FIRST_TAGS: [u16; 4_096] = {
     sums
 };
 
-/// [`crc16`] of a number's decimal digits.
+/// Returns the [`crc16`] of a number's decimal digits.
 const fn crc16_of_number(number: u32) -> u16 {
     let before = if number < 10 {
         0
@@ -125,7 +120,7 @@ const fn crc16_of_number(number: u32) -> u16 {
     crc16_step(before, b'0' + (number % 10) as u8)
 }
 
-/// CRC16 with polynomial 0x1021, as the cluster specification has it (XMODEM).
+/// CRC16 with polynomial 0x1021 (XMODEM), as in the cluster specification.
 #[inline]
 fn crc16(bytes: &[u8]) -> u16 {
     bytes.iter().copied().fold(0, crc16_step)

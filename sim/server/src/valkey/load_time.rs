@@ -1,5 +1,4 @@
-//! How long data take to be written or read, as a scenario says it: a duration, or an amount and a
-//! rate.
+//! Deserialisation of save and load times, given as a duration or as a size and a rate.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -11,7 +10,7 @@ use serde::de::{self, Deserializer, MapAccess, Visitor};
 
 use rebound_engine::Duration;
 
-/// Stands for such a field in the JSON Schema.
+/// The JSON Schema of such a field.
 pub(super) struct LoadTime;
 
 /// Data, and how fast they are read.
@@ -28,22 +27,22 @@ struct Amount {
 }
 
 impl Amount {
-    /// Rounded up. `None` without a rate.
+    /// Returns the size divided by the rate, rounded up, or `None` if the rate is zero.
     fn takes(&self) -> Option<Duration> {
         const SECOND: u128 = 1_000_000_000;
         if self.rate == 0 {
             return None;
         }
         let nanos = (u128::from(self.size) * SECOND).div_ceil(self.rate.into());
-        // What does not fit is longer than any run, and refused as such.
+        // A saturated duration is longer than any run, so validation rejects it.
         Some(Duration(u64::try_from(nanos).unwrap_or(u64::MAX)))
     }
 }
 
-/// Reads such a field.
+/// Deserialises a duration, or a size and a rate.
 ///
 /// # Errors
-/// If it is neither of the two, or the rate is 0.
+/// Fails for any other form, and for a rate of zero.
 pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Error> {
     struct Reader;
     impl<'de> Visitor<'de> for Reader {

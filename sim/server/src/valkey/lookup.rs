@@ -3,10 +3,10 @@
 use crate::text::{hint, no_such, quoted};
 use crate::valkey::{BEHAVIOURS, Behaviour, CombinationError, Defect, Remedy};
 
-/// The behaviour of that name, alias or combination.
+/// Looks up a behaviour by name, alias or combination.
 ///
 /// # Errors
-/// A sentence that names the part which is wrong and what is valid instead.
+/// Returns a message that names the invalid part and the valid alternatives.
 pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, String> {
     Behaviour::find(name).map_err(|error| {
         if name.contains('@') {
@@ -17,10 +17,10 @@ pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, String> {
     })
 }
 
-/// The defect of that name.
+/// Looks up a defect by name.
 ///
 /// # Errors
-/// A sentence with the nearest name.
+/// Returns a message with the nearest valid name.
 pub fn defect_named(name: &str) -> Result<Defect, String> {
     Defect::named(name).ok_or_else(|| no_such_defect(name))
 }
@@ -96,8 +96,7 @@ fn in_words(name: &str, error: &CombinationError) -> String {
     }
 }
 
-/// What can stand in the place of the part that is wrong: the remedies that go with everything
-/// before it.
+/// Lists the remedies that could replace the invalid one, given the part of the name before it.
 fn open_to(name: &str, error: &CombinationError) -> String {
     let wrong = match error {
         CombinationError::Unknown(_)
@@ -111,7 +110,7 @@ fn open_to(name: &str, error: &CombinationError) -> String {
         | CombinationError::NeedsRefusals(remedy, _)
         | CombinationError::NeedsMigrations(remedy, _) => remedy.name(),
     };
-    // The part that is wrong is the first that makes the name wrong.
+    // The longest valid prefix ends just before the invalid remedy.
     let ends = name.match_indices('+').map(|(end, _)| end);
     let sound = ends
         .filter_map(|end| Behaviour::find(&name[..end]).ok())

@@ -1,5 +1,8 @@
-//! The servers: primaries and replicas, standalone or in a cluster, by version, as pure state
-//! machines.
+//! Valkey primaries and replicas, standalone or in a cluster, as pure state machines.
+//!
+//! - `version` holds the rules that differ between versions, as data.
+//! - `server` is the state machine that follows those rules.
+//! - The other modules define its commands, messages, events and dataset.
 
 mod address;
 mod base;

@@ -1,5 +1,4 @@
-//! What a server says that it does: what its gates make of commands, what it becomes, and what it
-//! makes of its cluster. The trace is made of such notes.
+//! Trace events of a server: gate verdicts, role changes, cluster events and process events.
 
 use super::address::{Addr, NodeId};
 use super::command_table::CommandKind;
@@ -13,16 +12,16 @@ use rebound_engine::{Duration, hashed};
 use rebound_net::HostId;
 use strum::IntoStaticStr;
 
-/// What a gate made of a command.
+/// The outcome of a command's passage through the gates.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum GateVerdict {
-    /// All gates passed: executed (or queued in a transaction).
+    /// The command passed all gates, and was executed or queued in a transaction.
     Passed,
-    /// Redirected.
+    /// The gate redirected the command to this address.
     Redirected(Gate, Addr),
-    /// Postponed.
+    /// The gate postponed the command.
     Postponed(Gate),
-    /// Rejected with an error.
+    /// The gate rejected the command with this error.
     Rejected(Gate, ErrorKind),
 }
 
@@ -35,20 +34,20 @@ hashed!(
     }
 );
 
-/// How a failover ended, or that it moved on.
+/// The reason for a change of the failover state.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum FailoverEnd {
-    /// It goes on.
+    /// The failover advanced normally.
     Underway,
     /// The target accepted.
     Success,
     /// `FAILOVER ABORT`.
     Aborted,
-    /// The time-out passed without FORCE.
+    /// TIMEOUT expired without FORCE.
     TimedOut,
-    /// The target refused PSYNC FAILOVER, or the link broke before its answer.
+    /// The target refused PSYNC FAILOVER, or the link broke before it replied.
     Rejected,
-    /// It goes on by FORCE, to a target that has not acknowledged everything.
+    /// FORCE advanced the failover, although the target has not caught up.
     Forced,
 }
 
@@ -63,18 +62,18 @@ hashed!(
     }
 );
 
-/// Whether a node takes the cluster for healthy (`cluster_state`).
+/// A node's view of the cluster's health (`cluster_state`).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum ClusterHealth {
-    /// It does.
+    /// The cluster is up.
     #[default]
     Ok,
-    /// No: the node has just started.
+    /// Down: the node has just started.
     Starting,
-    /// No: a slot has no owner, or a failed one.
+    /// Down: a slot has no owner, or its owner has failed.
     NotCovered,
-    /// No: the node reaches no majority of the primaries.
+    /// Down: the node cannot reach a majority of the primaries.
     InMinority,
 }
 
@@ -87,23 +86,24 @@ hashed!(
     }
 );
 
-/// Why a primary refuses a vote (`clusterSendFailoverAuthIfNeeded`, 8.0.1, cluster_legacy.c:4286).
+/// The reason why a primary refuses a vote (`clusterSendFailoverAuthIfNeeded`, 8.0.1,
+/// cluster_legacy.c:4286).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum VoteRefusal {
-    /// The request's epoch is over.
+    /// The request's epoch is older than the voter's current epoch.
     OldEpoch,
-    /// The primary has voted under this epoch.
+    /// The voter has already voted in this epoch.
     AlreadyVoted,
-    /// Who asks is no replica, as far as the primary knows.
+    /// The voter does not know the requester as a replica.
     NotAReplica,
-    /// The replica's primary is not failed, and it is no manual failover.
+    /// The replica's primary is not marked `FAIL`, and the failover is not manual.
     PrimaryIsUp,
-    /// The primary has voted for a replica of that primary within twice the node time-out.
+    /// The voter has voted for a replica of the same primary within twice the node timeout.
     VotedLately,
-    /// Another has the replica's slots under a higher epoch.
+    /// Another node owns the replica's slots under a higher epoch.
     OldSlots,
-    /// The primary was started a moment ago and does not take the cluster for healthy yet (9.1).
+    /// The voter has just started and does not consider the cluster healthy yet (9.1).
     JustStarted,
 }
 
@@ -120,7 +120,7 @@ hashed!(
 );
 
 impl VoteRefusal {
-    /// Why, in words.
+    /// Returns the reason as a clause for reports.
     pub fn in_words(self) -> &'static str {
         match self {
             VoteRefusal::OldEpoch => "that epoch is over",
@@ -135,7 +135,7 @@ impl VoteRefusal {
         }
     }
 
-    /// Whether the voter may vote if it is asked again at once, under the next epoch
+    /// Returns whether an immediate retry in the next epoch can get the vote
     /// (`clusterNackIsPerRoundReason`, PR 4700).
     pub(super) fn is_curable(self) -> bool {
         match self {
@@ -148,14 +148,15 @@ impl VoteRefusal {
     }
 }
 
-/// Why a replica does not get itself elected (`clusterLogCantFailover`, 8.0.1, cluster_legacy.c).
-/// That it waits for its delay or for votes is seen from the election itself.
+/// The reason why a replica cannot fail over (`clusterLogCantFailover`, 8.0.1, cluster_legacy.c).
+/// Waiting for the delay or for votes is omitted, because the election events show it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum CannotFailOver {
-    /// It was without its primary for longer than `cluster-replica-validity-factor` allows.
+    /// It was disconnected from its primary for longer than `cluster-replica-validity-factor`
+    /// allows.
     DataTooOld,
-    /// Its time to be elected is up; it tries again later.
+    /// Its election has timed out. It retries later.
     Expired,
 }
 
@@ -167,7 +168,7 @@ hashed!(
 );
 
 impl CannotFailOver {
-    /// Why, in words.
+    /// Returns the reason as a clause for reports.
     pub fn in_words(self) -> &'static str {
         match self {
             CannotFailOver::DataTooOld => {
@@ -178,15 +179,15 @@ impl CannotFailOver {
     }
 }
 
-/// Why a replica gives up the election that it has planned or begun, to hold another at once.
+/// The reason why a replica abandons a scheduled or running election and starts another at once.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum ElectionReset {
-    /// Another node has its epoch, or a later one.
+    /// Another node has the election's epoch or a later one.
     EpochTaken,
     /// The operator has asked for a manual failover.
     ManualFailover,
-    /// So many have refused their vote that it cannot be won.
+    /// Too many voters have refused for the election to be won.
     Refused,
 }
 
@@ -199,7 +200,7 @@ hashed!(
 );
 
 impl ElectionReset {
-    /// Why, in words.
+    /// Returns the reason as a clause for reports.
     pub fn in_words(self) -> &'static str {
         match self {
             ElectionReset::EpochTaken => "another node has that epoch or a later one",
@@ -209,13 +210,13 @@ impl ElectionReset {
     }
 }
 
-/// How a manual failover ends on a node.
+/// The way a manual failover ends on a node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum ManualEnd {
-    /// It is through, or another has begun.
+    /// It completed, or another one replaced it.
     Over,
-    /// Its time was up.
+    /// It timed out.
     TimedOut,
 }
 
@@ -226,132 +227,133 @@ hashed!(
     }
 );
 
-/// Something that happened in a cluster, as a node sees it.
+/// A cluster event, from the viewpoint of one node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ClusterEvent {
-    /// The node has not heard of another for the node time-out (`PFAIL`).
+    /// The node marks a peer `PFAIL`, after no reply for the node timeout.
     PossiblyFailing {
-        /// The other.
+        /// The unreachable node.
         peer: NodeId,
     },
-    /// A majority has not (`FAIL`).
+    /// The node marks a peer `FAIL`, because a majority cannot reach it.
     Failed {
-        /// The other.
+        /// The failed node.
         peer: NodeId,
     },
-    /// The other answers again.
+    /// The node clears a peer's `PFAIL` or `FAIL`.
     Reachable {
-        /// The other.
+        /// The node that replies again.
         peer: NodeId,
     },
-    /// The node changes its mind about the cluster.
+    /// The node's `cluster_state` changes.
     State {
-        /// What it takes it for.
+        /// The new state.
         state: ClusterHealth,
     },
-    /// A replica whose primary has failed does not get itself elected.
+    /// A replica of a failed primary cannot fail over.
     CannotFailOver {
-        /// Why.
+        /// The reason.
         why: CannotFailOver,
     },
-    /// A replica will stand for election.
+    /// A replica schedules an election.
     ElectionPlanned {
-        /// In how long.
+        /// The time until the election starts.
         delay: Duration,
-        /// How many replicas of its primary go first: they have more data, or as much and a smaller
-        /// id.
+        /// The number of sibling replicas that go first: those with a higher offset, or the same
+        /// offset and a smaller ID.
         rank: u64,
-        /// How many other failed primaries there are whose replicas go first (8.1).
+        /// The number of other failed primaries whose replicas go first (8.1).
         primaries: u64,
     },
-    /// It will do so earlier or later than planned: its rank has changed.
+    /// A replica reschedules its election, because its rank has changed.
     ElectionMoved {
-        /// In how long.
+        /// The new time until the election starts.
         delay: Duration,
     },
-    /// A replica gives up its election, to hold another.
+    /// A replica abandons its election to start another.
     ElectionReset {
-        /// Under which epoch it was, or the last one before it.
+        /// The epoch of the election or, if it had not started, of the previous one.
         epoch: u64,
-        /// Why.
+        /// The reason.
         why: ElectionReset,
     },
     /// A replica asks for votes.
     ElectionStarted {
-        /// Under which epoch.
+        /// The epoch of the election.
         epoch: u64,
     },
-    /// A replica has a majority.
+    /// A replica wins a majority of the votes.
     ElectionWon {
-        /// Under which epoch.
+        /// The epoch of the election.
         epoch: u64,
     },
     /// A primary votes.
     Voted {
-        /// For whom.
+        /// The replica that gets the vote.
         to: NodeId,
-        /// Under which epoch.
+        /// The epoch of the election.
         epoch: u64,
     },
     /// A primary refuses its vote.
     VoteRefused {
-        /// To whom.
+        /// The replica that asked.
         to: NodeId,
-        /// Under which epoch it was asked.
+        /// The epoch of the request.
         epoch: u64,
-        /// Why.
+        /// The reason.
         why: VoteRefusal,
     },
-    /// A manual failover begins: on the replica with the command, on its primary with the pause.
+    /// A manual failover starts: on the replica with the command, and on its primary with the
+    /// pause.
     ManualFailoverStarted {
-        /// Who takes over.
+        /// The replica that is to take over.
         replica: NodeId,
     },
     /// A manual failover ends on the node.
     ManualFailoverEnded {
-        /// How.
+        /// The way it ended.
         how: ManualEnd,
     },
-    /// The node gives itself an epoch without a vote.
+    /// The node bumps its config epoch without a vote.
     EpochTaken {
-        /// Which.
+        /// The new config epoch.
         epoch: u64,
-        /// What the node claims now.
+        /// The node's claim afterwards.
         claim: Option<Claim>,
     },
-    /// In the node's table slots have another owner.
+    /// Slots change owner in the node's slot table.
     SlotsMoved {
-        /// The owner.
+        /// The new owner.
         to: NodeId,
-        /// Its epoch.
+        /// The new owner's config epoch.
         epoch: u64,
-        /// How many.
+        /// The number of slots.
         count: u32,
-        /// What the node itself claims now.
+        /// This node's own claim afterwards.
         claim: Option<Claim>,
     },
-    /// The node knows another from now on, as one of its cluster.
+    /// The node adds a peer to its node table.
     NodeMet {
-        /// The other.
+        /// The added node.
         peer: NodeId,
     },
-    /// The node has forgotten another (`CLUSTER FORGET`).
+    /// The node removes a peer from its node table (`CLUSTER FORGET`).
     NodeForgotten {
-        /// The other.
+        /// The removed node.
         peer: NodeId,
     },
-    /// The node belongs to another shard from now on, as a replica.
+    /// The node joins another shard as a replica.
     ShardJoined {
-        /// The primary with which that was formed.
+        /// The shard, identified by its original primary.
         formed_by: NodeId,
     },
-    /// A slot migration gets on, or fails (9.0).
+    /// A slot migration advances or fails (9.0).
     SlotMigration {
-        /// Which slots.
+        /// The migrating slots.
         slots: SlotRange,
-        /// Who is at the other end.
+        /// The node at the other end of the migration.
         peer: NodeId,
-        /// How far it is.
+        /// The step reached.
         step: MigrationStep,
     },
 }
@@ -379,33 +381,33 @@ hashed!(enum ClusterEvent {
     NodeForgotten { peer },
 });
 
-/// What a node of a cluster tells the others that it serves. It follows from all that happened, so
-/// it is left out of traces' hashes.
+/// The slots and epoch that a cluster node advertises. Trace hashes omit it, because it is derived
+/// from the other events.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// How many slots; none if it is a replica.
+    /// The number of slots, which is zero for a replica.
     pub slots: u16,
-    /// Its `configEpoch`.
+    /// The node's `configEpoch`.
     pub epoch: u32,
 }
 
-/// What a node decides about a replica that asks to go on from where it was
-/// (`primaryTryPartialResynchronization`, 8.0.1, replication.c:830).
+/// A node's decision on a `PSYNC` request (`primaryTryPartialResynchronization`, 8.0.1,
+/// replication.c:830).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 #[repr(u8)]
 pub enum Resync {
-    /// It may go on.
+    /// A partial resync.
     Partial,
-    /// It needs everything: it asks for no history.
+    /// A full resync: the replica sent no replication ID.
     NoHistory,
-    /// It needs everything: its history is not the node's.
+    /// A full resync: the replica's replication ID matches neither of the node's.
     OtherHistory,
-    /// It needs everything: it has more than the node had of its history when they parted.
+    /// A full resync: the replica's offset is past the point where the histories diverged.
     AheadOfHistory,
-    /// It needs everything: the node has no backlog.
+    /// A full resync: the node has no backlog.
     NoBacklog,
-    /// It needs everything: the backlog does not reach back far enough, or not far enough ahead.
+    /// A full resync: the replica's offset is outside the backlog.
     NotInBacklog,
 }
 
@@ -421,12 +423,12 @@ hashed!(
 );
 
 impl Resync {
-    /// The name by which reports count it.
+    /// Returns the name under which reports count the decision.
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    /// Why a replica needs everything, in words; nothing if it does not.
+    /// Returns the reason for a full resync as a clause for reports, or `None` for a partial one.
     pub fn why_full(self) -> Option<&'static str> {
         match self {
             Resync::Partial => None,
@@ -441,13 +443,13 @@ impl Resync {
     }
 }
 
-/// Where data come from that a server loads.
+/// The source of the data that a server loads.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum LoadedFrom {
-    /// Its own disk, when it starts.
+    /// Its own disk, at startup.
     Disk,
-    /// Its primary, in a full resynchronization.
+    /// Its primary, in a full resync.
     Primary,
 }
 
@@ -458,29 +460,29 @@ hashed!(
     }
 );
 
-/// Something that a server's process goes through.
+/// An event in the life of a server process.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ProcessEvent {
-    /// It begins to load its data, and answers `-LOADING` until it has.
+    /// The server starts loading its data, and replies `-LOADING` until it has finished.
     Loads {
-        /// Where they come from.
+        /// The source of the data.
         from: LoadedFrom,
-        /// How long it takes.
+        /// The duration of the load.
         takes: Duration,
     },
-    /// It is to end, and waits for replicas that lack something.
+    /// `SHUTDOWN` waits for lagging replicas.
     WaitsToShutDown {
-        /// How many do.
+        /// The number of lagging replicas.
         replicas: u32,
     },
-    /// It ends in order.
+    /// The server shuts down cleanly.
     ShutsDown {
-        /// How many replicas still lack something.
+        /// The number of replicas that still lag.
         lagging: u32,
     },
-    /// A name leads to it from now on.
+    /// A host name starts resolving to this server.
     ReachedBy {
-        /// The name.
+        /// The address with that name.
         name: Addr,
     },
 }
@@ -492,91 +494,90 @@ hashed!(enum ProcessEvent {
     ReachedBy { name },
 });
 
-/// Something that a server does, or that happens to it.
+/// A trace event of a server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Note {
-    /// A server answered, postponed or executed a client's command.
+    /// The gates passed, redirected, postponed or rejected a client's command.
     Gate {
-        /// The peer's host.
+        /// The client's host.
         peer: HostId,
-        /// The number of the client's command to which it belongs: the command itself, or the
-        /// transaction of which it is a part. Absent for all else, `ASKING` before a command too.
+        /// The number of the workload command or transaction that this belongs to. It is `None` for
+        /// all other requests, including a preceding `ASKING`.
         number: Option<u32>,
-        /// The command.
+        /// The kind of command.
         command: CommandKind,
-        /// What became of it.
+        /// The gates' decision.
         verdict: GateVerdict,
-        /// What the node believed of itself.
+        /// The node's role, failover state and link state at that time.
         belief: Belief,
     },
-    /// Postponed commands are run again.
+    /// Postponed commands are released to run again.
     Released {
-        /// How many.
+        /// The number of commands.
         commands: u32,
     },
-    /// A node's role, link or replication id changed.
+    /// The node's role, link state or replication ID changed.
     Role {
-        /// Its role now.
+        /// The new role.
         role: Role,
-        /// Its primary.
+        /// The node's primary, if it is a replica.
         primary: Option<Addr>,
-        /// Its link now.
+        /// The state of the link to the primary.
         link: LinkState,
-        /// Its replication id now.
+        /// The current replication ID.
         replid: ReplId,
-        /// Its replication offset.
+        /// The current replication offset.
         offset: u64,
-        /// In a cluster, what it claims now.
+        /// The node's claim, in cluster mode.
         claim: Option<Claim>,
     },
-    /// A node's failover state changed.
+    /// The node's failover state changed.
     Failover {
-        /// Its state now.
+        /// The new state.
         state: FailoverState,
-        /// The target.
+        /// The target of the failover, if known.
         target: Option<Addr>,
-        /// How it came.
+        /// The reason for the change.
         how: FailoverEnd,
     },
-    /// The operator's command and its reply.
+    /// The node replied to an operator command.
     Operator {
-        /// The command.
+        /// The kind of command.
         command: CommandKind,
-        /// The reply.
+        /// The node's reply.
         reply: Reply,
-        /// In a cluster, what the node claims now.
+        /// The node's claim afterwards, in cluster mode.
         claim: Option<Claim>,
     },
-    /// Something happened in a cluster.
+    /// A cluster event.
     Cluster(ClusterEvent),
-    /// A node has executed a client's write that its data had already: the command was sent again,
-    /// and the first time had been carried out, too.
+    /// The node executed a resent write that its dataset already contained.
     Repeated {
         /// The client's host.
         peer: HostId,
-        /// The write.
+        /// The duplicated write.
         write: WriteId,
-        /// Whether the data changed once more.
+        /// The repetition changed the data.
         changed: bool,
     },
-    /// A node has taken a message from a publisher.
+    /// The node accepted a `PUBLISH`.
     Published {
         /// The publisher's host.
         peer: HostId,
-        /// The channel.
+        /// The channel's number.
         channel: u32,
-        /// Which message it is.
+        /// The ID assigned to the message.
         message: MessageId,
     },
-    /// A replica has asked the node to synchronize with it.
+    /// A replica sent `PSYNC` to the node.
     Resync {
         /// The replica's host.
         peer: HostId,
-        /// What comes of it.
+        /// The node's decision.
         how: Resync,
     },
-    /// Something happened to the node's process.
+    /// A process event.
     Process(ProcessEvent),
 }
 

@@ -1,20 +1,20 @@
-//! What `INFO` says of a node beside its role and offset: too much for a message, so the driver keeps
-//! it, by number.
+//! The `INFO` fields that do not fit into a message. The driver stores them, and replies carry an
+//! ID.
 
 use super::address::NodeId;
 use rebound_engine::{hashed, memory};
 
-/// Nodes, by their places in the scenario. There are 16 at most.
+/// A set of nodes, as a bitmap. A scenario has at most 16 nodes.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeSet(u16);
 
 impl NodeSet {
-    /// Adds one.
+    /// Adds `node` to the set.
     pub fn insert(&mut self, node: NodeId) {
         self.0 |= 1_u16.checked_shl(node.0.into()).unwrap_or(0);
     }
 
-    /// Each of them, in their order.
+    /// Returns the nodes in ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
         (0..16)
             .filter(move |place| self.0 >> place & 1 == 1)
@@ -22,36 +22,37 @@ impl NodeSet {
     }
 }
 
-/// What a node says of itself that seldom changes.
+/// The `INFO` fields of a node that rarely change.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Particulars {
-    /// `run_id`: which process answers. Real ones are 40 random digits.
+    /// `run_id`, which identifies the process. Real ones are 40 random hex digits.
     pub run_id: u32,
     /// `slave_priority`
     pub priority: u32,
-    /// `slave0`, `slave1` …: who replicates it, as those nodes have announced themselves.
+    /// `slave0`, `slave1`, …: the connected replicas, by their announced addresses.
     pub replicas: NodeSet,
 }
 
-/// The number of what a node has said. The default stands where no server of the model answered.
+/// An index into the [`InfoFieldsLog`]. The default is a placeholder for replies that no modelled
+/// server sent.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ParticularsId(u16);
 
 hashed!(struct ParticularsId(number));
 
-/// Everything of that kind that nodes have said in a run. What is said again has the same number.
+/// The interned [`InfoFields`] of a run. Equal values have the same ID.
 #[derive(Debug, Default)]
 pub struct ParticularsLog {
     kept: Vec<Particulars>,
 }
 
 impl ParticularsLog {
-    /// Forgets all of it.
+    /// Removes all entries.
     pub fn clear(&mut self) {
         self.kept.clear();
     }
 
-    /// Keeps what a node says.
+    /// Interns `fields`.
     pub fn keep(&mut self, said: Particulars) -> ParticularsId {
         let known = self.kept.iter().rposition(|kept| *kept == said);
         let index = known.unwrap_or_else(|| {
@@ -61,15 +62,15 @@ impl ParticularsLog {
         ParticularsId(u16::try_from(index).expect("nodes change less often within an hour"))
     }
 
-    /// What was said under a number.
+    /// Returns the fields stored under `id`.
     ///
     /// # Panics
-    /// If nobody has said it in this run.
+    /// Panics if `id` is not from this run.
     pub fn get(&self, id: ParticularsId) -> Particulars {
         self.kept[usize::from(id.0)]
     }
 
-    /// Bytes that it takes.
+    /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
         memory::of_list::<Particulars>(self.kept.len())
     }

@@ -1,11 +1,11 @@
-//! The pause table: which actions are paused, for which purpose, until when
-//! (8.0.1, networking.c:4484–4600 and server.h:585).
+//! The pause table: the paused actions and end time for each purpose (8.0.1, networking.c:4484–4600
+//! and server.h:585).
 
 use super::command::PauseKind;
 use super::redis_rules::RedisRules;
 use rebound_engine::{Duration, Time};
 
-/// Why actions are paused.
+/// The reason for a pause.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// `CLIENT PAUSE`.
@@ -18,8 +18,8 @@ pub(crate) enum Purpose {
     DuringSlotMigration,
 }
 
-/// What is paused. The numbers of the first two matter: whether postponed clients are released
-/// is decided by comparing them.
+/// A set of paused actions. The values of the two client bits matter, because
+/// [`PauseTable::update`] compares them numerically.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Actions(u8);
 
@@ -27,13 +27,13 @@ impl Actions {
     const CLIENT_WRITE: u8 = 1;
     const CLIENT_ALL: u8 = 2;
     const REPLICA: u8 = 4;
-    /// `PAUSE_ACTIONS_CLIENT_WRITE_SET`: writes, and traffic towards replicas. (Expiry and
-    /// eviction are paused too, which the model has neither of.)
+    /// `PAUSE_ACTIONS_CLIENT_WRITE_SET`: writes, and traffic to replicas. Valkey also pauses expiry
+    /// and eviction, which have no bit here.
     pub(crate) const WRITE_SET: Actions = Actions(Self::CLIENT_WRITE | Self::REPLICA);
-    /// `PAUSE_ACTIONS_CLIENT_ALL_SET`: every command, and traffic towards replicas.
+    /// `PAUSE_ACTIONS_CLIENT_ALL_SET`: every command, and traffic to replicas.
     pub(crate) const ALL_SET: Actions = Actions(Self::CLIENT_ALL | Self::REPLICA);
 
-    /// What `CLIENT PAUSE` pauses.
+    /// Returns the actions that `CLIENT PAUSE` pauses.
     pub(crate) const fn of(kind: PauseKind) -> Actions {
         match kind {
             PauseKind::Write => Actions::WRITE_SET,
@@ -46,14 +46,14 @@ impl Actions {
     }
 }
 
-/// One purpose's pause.
+/// The pause for one purpose.
 #[derive(Copy, Clone, Debug, Default, Hash)]
 struct Pause {
     end: Time,
     actions: Actions,
 }
 
-/// What is paused on a server (`client_pause_per_purpose` and `paused_actions`).
+/// A server's pauses (`client_pause_per_purpose` and `paused_actions`).
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct PauseTable {
     purposes: [Pause; 4],
@@ -63,17 +63,17 @@ pub(crate) struct PauseTable {
     shared: bool,
 }
 
-/// Whether an update lets postponed clients go.
+/// The effect of a pause update on postponed clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Release {
-    /// They stay.
+    /// They stay postponed.
     Keep,
-    /// All postponed clients are to be run again.
+    /// All of them run again.
     Postponed,
 }
 
 impl PauseTable {
-    /// The table of a server that has just started.
+    /// Creates an empty table.
     pub(crate) fn of(redis: &RedisRules) -> PauseTable {
         PauseTable {
             shared: !redis.pauses_are_apart,
@@ -81,13 +81,12 @@ impl PauseTable {
         }
     }
 
-    /// The purpose by which a pause is kept.
     fn place(&self, purpose: Purpose) -> usize {
         if self.shared { 0 } else { purpose as usize }
     }
 
-    /// `pauseActions` (8.0.1, networking.c:4549): a later end already set is kept. In 6.2
-    /// (`pauseClients`, 6.2.14, networking.c:3408) so is a pause of everything.
+    /// `pauseActions` (8.0.1, networking.c:4549) keeps a later end time that is already set. In
+    /// 6.2, `pauseClients` (6.2.14, networking.c:3408) also keeps a pause of all commands.
     pub(crate) fn pause(
         &mut self,
         now: Time,
@@ -105,7 +104,7 @@ impl PauseTable {
         self.update(now)
     }
 
-    /// `pauseClientsByClient`: a pause of writes does not weaken a pause of everything.
+    /// `pauseClientsByClient`: a pause of writes does not weaken a pause of all commands.
     pub(crate) fn pause_by_client(
         &mut self,
         now: Time,
@@ -121,17 +120,17 @@ impl PauseTable {
         self.pause(now, Purpose::ByClientCommand, now + lasts, actions)
     }
 
-    /// `unpauseActions` (8.0.1, networking.c:4568). In 6.2 `unpauseClients` ends the pause whoever
-    /// asked for it, so `CLIENT UNPAUSE` ends that of a failover.
+    /// `unpauseActions` (8.0.1, networking.c:4568). In 6.2, `unpauseClients` ends the pause
+    /// regardless of its purpose, so `CLIENT UNPAUSE` ends a failover's pause.
     pub(crate) fn unpause(&mut self, now: Time, purpose: Purpose) -> Release {
         let place = self.place(purpose);
         self.purposes[place] = Pause::default();
         self.update(now)
     }
 
-    /// `updatePausedActions` (8.0.1, networking.c:4484): the union of all purposes is taken anew,
-    /// and postponed clients are released only if its client bits have become *numerically*
-    /// less. So the end of a failover releases nobody while a `CLIENT PAUSE … WRITE` still runs.
+    /// `updatePausedActions` (8.0.1, networking.c:4484) recomputes the union of all purposes. It
+    /// releases postponed clients only if the client bits have decreased *numerically*, so the end
+    /// of a failover releases none while a `CLIENT PAUSE … WRITE` is active.
     pub(crate) fn update(&mut self, now: Time) -> Release {
         let before = self.current;
         let mut union = 0;
@@ -151,30 +150,29 @@ impl PauseTable {
         }
     }
 
-    /// `getPausedActionsWithPurpose`: whether something is paused for this.
+    /// `getPausedActionsWithPurpose`: returns whether a pause for `purpose` is active.
     pub(crate) fn is_for(&self, now: Time, purpose: Purpose) -> bool {
         self.purposes[self.place(purpose)].end > now
     }
 
-    /// Whether nothing is paused.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.current.0 == 0
     }
 
-    /// Whether every command is paused.
+    /// Returns whether every command is paused.
     #[inline]
     pub fn all(&self) -> bool {
         self.current.0 & Actions::CLIENT_ALL != 0
     }
 
-    /// Whether commands that may replicate are paused.
+    /// Returns whether commands that may replicate are paused.
     #[inline]
     pub fn writes(&self) -> bool {
         self.current.0 & Actions::CLIENT_WRITE != 0
     }
 
-    /// Whether traffic towards replicas (GETACK) is paused.
+    /// Returns whether traffic to replicas (GETACK) is paused.
     #[inline]
     pub fn replicas(&self) -> bool {
         self.current.0 & Actions::REPLICA != 0
@@ -220,7 +218,7 @@ mod tests {
         assert_eq!(table.unpause(NOW, Purpose::ByClientCommand), Release::Keep);
     }
 
-    /// 6.2: what a client asks for holds a failover's clients as well, and the other way round.
+    /// In 6.2, `CLIENT PAUSE` and a failover share one pause.
     #[test]
     fn one_pause_for_all_is_lifted_for_all() {
         let shared = || PauseTable::of(&RedisRules::V6_2);
@@ -233,7 +231,7 @@ mod tests {
         let released = table.unpause(NOW, Purpose::ByClientCommand);
         assert_eq!(released, Release::Postponed);
         assert!(table.is_empty());
-        // A short pause of everything lasts as long as the failover.
+        // A short pause of all commands lasts as long as the failover.
         table = shared();
         table.pause_by_client(NOW, Duration::millis(500), Actions::ALL_SET);
         failover(&mut table);
@@ -241,7 +239,7 @@ mod tests {
         assert!(table.all());
         let released = table.unpause(NOW, Purpose::DuringFailover);
         assert_eq!(released, Release::Postponed);
-        // What has run out makes no later pause stricter.
+        // An expired pause does not make a later one stricter.
         table.pause_by_client(NOW, Duration::millis(500), Actions::ALL_SET);
         let later = NOW + Duration::secs(1);
         assert_eq!(table.update(later), Release::Postponed);

@@ -8,14 +8,14 @@ use super::hash_slot::HashSlot;
 use super::message::Belief;
 use rebound_engine::hashed;
 
-/// The error reply that sends a client to another node.
+/// The kind of redirect error.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum RedirectKind {
     /// `-REDIRECT`: a standalone replica names its primary.
     Redirect,
-    /// `-MOVED`: the slot is another node's.
+    /// `-MOVED`: another node owns the slot.
     Moved(HashSlot),
-    /// `-ASK`: the slot is on its way to another node.
+    /// `-ASK`: the slot is migrating to another node.
     Ask(HashSlot),
 }
 
@@ -28,7 +28,7 @@ hashed!(
 );
 
 impl RedirectKind {
-    /// The slot that the reply names; `REDIRECT` names none.
+    /// Returns the slot in the reply. `REDIRECT` has none.
     pub const fn slot(self) -> Option<HashSlot> {
         match self {
             RedirectKind::Redirect => None,
@@ -37,7 +37,7 @@ impl RedirectKind {
     }
 }
 
-/// As the reply begins, without its minus: `REDIRECT`, `MOVED 7000`, `ASK 7000`.
+/// Formats as the start of the reply, without the minus: `REDIRECT`, `MOVED 7000`, `ASK 7000`.
 impl fmt::Display for RedirectKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -48,23 +48,23 @@ impl fmt::Display for RedirectKind {
     }
 }
 
-/// A redirect, as a node gives it.
+/// A redirect reply.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Redirect {
-    /// Which error reply it is.
+    /// The kind of error.
     pub kind: RedirectKind,
     /// The node to ask instead, as far as the sender knows.
     pub to: Addr,
-    /// What orders it among redirects (the remedy `epoch-redirect`).
+    /// The epoch that orders redirects, under the remedy `epoch-redirect`.
     pub epoch: Option<Epoch>,
-    /// What the sender believed of itself.
+    /// The sender's role, failover state and link state.
     pub belief: Belief,
 }
 
 hashed!(struct Redirect { to, belief, kind, epoch });
 
 impl Redirect {
-    /// A redirect without an epoch.
+    /// Creates a redirect without an epoch.
     pub const fn new(kind: RedirectKind, to: Addr, belief: Belief) -> Redirect {
         Redirect {
             kind,

@@ -1,41 +1,42 @@
-//! What Redis 7.0 changed of a server, as data. Each field names the pull request that brought the
-//! rule; without it stands what 6.2 does (6.2.14, with which it was compared).
+//! Differences between Redis 6.2 and 7.0, as data.
+//!
+//! Each field names the pull request that introduced the rule. `false` selects the behaviour of
+//! 6.2, which was compared with 6.2.14.
 
 use super::command_table::{CommandKind, Flags};
 
-/// The rules in which Redis 6.2 differs from all that came after it.
+/// The rules in which Redis 6.2 differs from all later versions.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RedisRules {
-    /// Whether `CLIENT PAUSE`, a failover and a shutdown each have a pause of their own (PR 9872).
-    /// In 6.2 there is one for all (`pauseClients`, networking.c): it is as strict as the strictest
-    /// of them and lasts as long as the longest, and whoever lifts it lifts it for all.
+    /// `CLIENT PAUSE`, a failover and a shutdown each have their own pause (PR 9872). In 6.2 they
+    /// share one (`pauseClients`, networking.c): it takes the strictest mode and the latest end,
+    /// and any of them lifts it for all.
     pub pauses_are_apart: bool,
-    /// Whether a node that follows another one keeps its replicas, its backlog and where it could
-    /// go on from until it has loaded the other's data (PR 9323). In 6.2 it disconnects its
-    /// replicas when it gets a primary (`replicationSetMaster`, replication.c), and forgets the rest
-    /// as soon as a full resynchronization is announced (`syncWithMaster`).
+    /// A node that changes primary keeps its replicas, backlog and cached primary until it has
+    /// loaded the new data (PR 9323). 6.2 disconnects its replicas when it gets a primary
+    /// (`replicationSetMaster`, replication.c), and discards the rest when a full resync is
+    /// announced (`syncWithMaster`).
     pub history_is_kept: bool,
-    /// Whether a primary that was started again knows the history in its file, so that its replicas
-    /// can go on (PR 8015; `loadDataFromDisk`, server.c).
+    /// A restarted primary restores the replication ID from its RDB file, so its replicas can
+    /// resync partially (PR 8015; `loadDataFromDisk`, server.c).
     pub history_is_loaded: bool,
-    /// Whether `repl-diskless-sync` is on by default (PR 10092). Where it is not,
-    /// `repl-diskless-sync-delay` delays nothing.
+    /// `repl-diskless-sync` is on by default (PR 10092). Without it, `repl-diskless-sync-delay` has
+    /// no effect.
     pub diskless_sync: bool,
-    /// Whether a primary lets postponed writes go as soon as a manual failover of cluster mode is
-    /// over (PR 9676, also in 6.2.8), and not only when the pause runs out.
+    /// A primary unpauses writes when a cluster's manual failover ends, rather than when the pause
+    /// expires (PR 9676, also in 6.2.8).
     pub manual_failover_unpauses: bool,
-    /// Whether `SHUTDOWN` waits for replicas, and knows `NOW` and `ABORT` (PR 9872).
+    /// `SHUTDOWN` waits for replicas, and accepts `NOW` and `ABORT` (PR 9872).
     pub shutdown_waits: bool,
-    /// Whether scripts can declare what they do, by `EVAL_RO` (PR 8820), by a shebang (PR 10126) or
-    /// as functions.
+    /// Scripts can declare their flags, by `EVAL_RO` (PR 8820), by a shebang (PR 10126) or as
+    /// functions.
     pub scripts_declare: bool,
-    /// Whether the command table has the flags of 7.0 and later.
+    /// The command table has the flags of 7.0 and later.
     pub newer_flags: bool,
-    /// Whether a node that gives a slot away says `-TRYAGAIN`, and not `-ASK`, to a command of whose
-    /// keys it has only some (PR 9526).
+    /// The source of a migrating slot replies `-TRYAGAIN` rather than `-ASK` if it has only some of
+    /// a command's keys (PR 9526).
     pub half_moved_waits: bool,
-    /// Whether nodes of a cluster announce hostnames (PR 9530) and know `CLUSTER SHARDS`
-    /// (PR 10293).
+    /// Cluster nodes announce host names (PR 9530) and support `CLUSTER SHARDS` (PR 10293).
     pub cluster_hostnames: bool,
 }
 
@@ -74,7 +75,7 @@ impl RedisRules {
         cluster_hostnames: false,
     };
 
-    /// A command's flags in the version's table (6.2.14, server.c `redisCommandTable`).
+    /// Returns a command's flags in this version (6.2.14, `redisCommandTable` in server.c).
     #[inline]
     pub(crate) const fn flags(&self, kind: CommandKind) -> Flags {
         let flags = kind.flags();
@@ -90,7 +91,7 @@ impl RedisRules {
         ) {
             flags.without(Flags::LOADING)
         } else if matches!(kind, CommandKind::EvalShebang | CommandKind::EvalNoWrites) {
-            // Nobody looks at the first line of a script.
+            // 6.2 does not parse shebangs.
             CommandKind::Eval.flags()
         } else {
             flags

@@ -1,141 +1,140 @@
-//! Remedies: what was proposed against redirects that lead back and against what else goes wrong
-//! in a failover, each as one change of one rule, side by side.
+//! Remedies: proposed fixes for redirect loops and other failover problems.
 //!
-//! What a remedy changes is in [`Behaviour`](super::Behaviour)'s fields, which the model asks;
-//! what follows from it is measured in `reports/remedies.md`.
+//! Each remedy changes one rule in a [`Behaviour`](super::Behaviour). `reports/remedies.md`
+//! measures their effects.
 
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
-/// A change of one rule of a version. The order is that in which a combination's name lists them.
+/// A change to one rule of a version. A combination's name lists remedies in this order.
 #[derive(
     Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray, IntoStaticStr,
 )]
 #[repr(u8)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Remedy {
-    /// The redirect asks whether the node's failover is in progress, and then lets the command
-    /// through to the later gates (proposed in issue 821).
+    /// While the node's failover is in progress, the redirect gate passes commands on to the later
+    /// gates (proposed in issue 821).
     ///
-    /// Cures the bounce. A write then meets `ReadOnlyReplica`, which stands before the pause.
+    /// This cures the bounce. Writes then fail at `ReadOnlyReplica`, which precedes the pause.
     StateCheck,
-    /// The pause is looked at before the redirect (proposed in issue 821).
+    /// The pause is checked before the redirect (proposed in issue 821).
     ///
-    /// Writes wait, whatever the client declared. Reads pass a failover's pause, which is one of
-    /// writes, and bounce as before.
+    /// Writes wait, with or without the redirect capability. A failover pauses only writes, so
+    /// reads still bounce.
     PauseFirst,
-    /// The redirect asks whether the node's failover is in progress, and then postpones the
-    /// command (PR 871, merged into 8.0.0-rc2).
+    /// While the node's failover is in progress, the redirect gate postpones commands (PR 871,
+    /// merged into 8.0.0-rc2).
     Merged,
-    /// Blocked clients are thrown out when the failover has succeeded
+    /// Blocked clients are disconnected when the failover has succeeded
     /// ([`BlockedClients::UnblockAtCompletion`](super::BlockedClients::UnblockAtCompletion)).
     UnblockAtCompletion,
     /// Blocked clients are redirected when the failover has succeeded
     /// ([`BlockedClients::RedirectAtCompletion`](super::BlockedClients::RedirectAtCompletion)).
     RedirectAtCompletion,
-    /// The old primary tells the target early, in the replication stream, and the target
-    /// postpones whom it would redirect until it is promoted, told that the failover is off, or
-    /// cut off from the old primary (discussed in issue 821: hold on both sides).
+    /// The old primary announces the failover in the replication stream. The target then postpones
+    /// the commands that it would redirect, until it is promoted, the failover is cancelled, or it
+    /// loses the old primary (discussed in issue 821: hold on both sides).
     ///
-    /// PR 871 holds on the old primary only. Who arrives at the target meanwhile is sent to the
-    /// old primary, held there, and sent back: two redirects. A target that knows holds too.
+    /// PR 871 holds commands on the old primary only. A client that arrives at the target meanwhile
+    /// is redirected to the old primary, held there, and redirected back.
     TargetHolds,
-    /// The old primary dials the target and shakes hands while it is still a primary with its
-    /// writes paused, and demotes itself just before `PSYNC … FAILOVER` (discussed in issue 821;
-    /// cluster mode's manual failover likewise keeps the paused primary until the new one is
-    /// there).
+    /// The old primary connects to the target and completes the handshake while it is still a
+    /// paused primary. It demotes itself just before `PSYNC … FAILOVER` (discussed in issue 821). A
+    /// cluster's manual failover likewise keeps the paused primary until the new one exists.
     ///
-    /// The time in which both are replicas of each other is then one round trip, not the time
-    /// that connecting takes, which has no bound.
+    /// The two nodes are then replicas of each other for one round trip, rather than for the
+    /// unbounded time that connecting takes.
     DemoteWhenConnected,
-    /// Who was promoted by `PSYNC … FAILOVER` answers the same request again as it did the first
-    /// time, and an old primary that gets no answer asks again instead of taking silence for a
-    /// refusal (the author of redis PR 8315 names the two primaries that silence makes).
+    /// A node that `PSYNC … FAILOVER` has promoted accepts the same request again. An old primary
+    /// that gets no reply retries, rather than treating silence as a refusal. The author of redis
+    /// PR 8315 notes that a lost reply leaves two primaries.
     IdempotentPromotion,
-    /// `PSYNC … FAILOVER` promotes a node only while its link to its primary is up: a request that
-    /// arrives after its sender has died, or at a process that has started again and holds an
-    /// older snapshot under the same replication id, is refused (`syncCommand` looks at the
-    /// replication id alone).
+    /// `PSYNC … FAILOVER` promotes a node only while its link to the primary is up.
+    ///
+    /// `syncCommand` checks only the replication ID. With this remedy it refuses a request that
+    /// arrives after its sender has died, or at a restarted process that holds an older snapshot
+    /// under the same ID.
     CheckedPromotion,
-    /// A redirect says how many changes of primary the node knows of, and a client ignores one
-    /// that is older than what it knows (discussed in issue 821; Kafka's KIP-951, CockroachDB's
-    /// lease sequence and MongoDB's election id order such answers in the same way).
+    /// A redirect carries the number of primary changes that the node knows of, and a client
+    /// ignores redirects older than one it has seen (discussed in issue 821). Kafka's KIP-951,
+    /// CockroachDB's lease sequence and MongoDB's election ID order such replies in the same way.
     EpochRedirect,
-    /// Clients wait, with jitter, before they follow a redirect back to a node that has already
-    /// redirected the command (TiKV's client). A rule of clients: servers do not change.
+    /// Clients back off, with jitter, before they follow a redirect to a node that has already
+    /// redirected the command, as TiKV's client does. Servers do not change.
     BounceGuard,
-    /// A replica keeps which voters have answered, and takes its election for lost when the votes it
-    /// has and those it can still get are no majority (PR 4655, against issue 4626).
+    /// A replica tracks which voters have replied. It abandons its election when the votes that it
+    /// has and can still get are not a majority (PR 4655, for issue 4626).
     ///
-    /// 9.2 subtracts how many have failed and how many have refused. Who did both is missing twice,
-    /// and who failed after its vote is missing though the vote is there: elections are given up
-    /// that can be won.
+    /// 9.2 subtracts the failed voters and the refusals. That counts a voter twice if it refused
+    /// and failed, and discounts a vote whose voter failed afterwards, so 9.2 abandons elections
+    /// that it could win.
     AnswersByVoter,
-    /// A refusal counts against an election only if its reason is gone in the next epoch: the vote is
-    /// another's, the epoch is old, or the slots' owner, of which the voter has just told (PR 4700).
+    /// A refusal counts against an election only if the next epoch removes its reason: the voter
+    /// has already voted, the epoch is old, or the slots have a newer owner, which the voter has
+    /// just reported (PR 4700).
     ///
-    /// 9.2 counts all. A voter that has just started, or that takes the requester's primary for
-    /// alive, refuses again as soon as it is asked again, which is at once.
+    /// 9.2 counts all refusals and retries at once. A voter that has just started, or that
+    /// considers the requester's primary alive, then refuses again immediately.
     CurableRefusals,
-    /// A vote counts only while votes are asked for (a review of PR 4655).
+    /// A vote counts only while a vote request is outstanding (a review of PR 4655).
     ///
-    /// Who gives up an election keeps its epoch until it asks again, under the next. A vote that
-    /// comes in between is one for the old epoch and counts for the new one, in which its voter may
-    /// vote for another.
+    /// A replica that abandons an election keeps its epoch until it sends the next request. A vote
+    /// that arrives in between was cast in the old epoch but counts in the new one, in which the
+    /// voter may also vote for another replica.
     NoLateVotes,
-    /// The target of a slot migration tells all nodes that it has the slots in the turn in which it
-    /// takes them.
+    /// The target of a slot migration broadcasts its new slots in the turn in which it takes them.
     ///
-    /// 9.0 leaves that to the next run of `clusterBeforeSleep`, for which nothing wakes the node. Up
-    /// to a tenth of a second nobody else knows, and another may take the same epoch (issue 2724).
+    /// 9.0 defers this to the next `clusterBeforeSleep`, and nothing wakes the node for it. For up
+    /// to 100 ms no other node knows, and one of them may take the same epoch (issue 2724).
     SlotsToldAtOnce,
-    /// A primary that has let a migration's target take slots begins a manual failover only when it
-    /// knows whether they were taken (after issue 2724).
+    /// A primary that has granted slots to a migration's target starts a manual failover only when
+    /// it knows whether the target took them (after issue 2724).
     FailoverAfterSlots,
-    /// A node that joins another shard stands for election only once it has had that shard's data
-    /// (redis PR 15680).
+    /// A node that joins another shard stands for election only after it has synced that shard's
+    /// data (redis PR 15680).
     ///
-    /// Until then its data are another's. All versions count their age from when it left the old
-    /// primary, and take them for recent.
+    /// Until then it holds its old shard's data. Every version measures their age from when the
+    /// node left its old primary, and so considers them recent.
     StandsWhenSynced,
 }
 
-/// The rule that a remedy changes: of two remedies on one axis a behaviour can have only one.
+/// The rule that a remedy changes. A behaviour has at most one remedy on each axis.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Axis {
-    /// What the redirect does while the node's failover is in progress.
+    /// The handling of redirects while the node's failover is in progress.
     WhileInProgress,
     /// The order of the gates.
     Order,
-    /// Clients in a blocking command.
+    /// The handling of clients in a blocking command.
     BlockedClients,
-    /// The redirect at the target.
+    /// The handling of redirects at the target.
     FailoverTarget,
-    /// When the old primary demotes itself.
+    /// The point at which the old primary demotes itself.
     Demotion,
-    /// Repeated promotions.
+    /// The handling of repeated promotions.
     Promotion,
-    /// What a promotion depends on.
+    /// The precondition of a promotion.
     PromotionCheck,
-    /// What a redirect says.
+    /// The contents of a redirect.
     RedirectEpoch,
-    /// Redirects that lead back.
+    /// The clients' defence against redirect loops.
     ClientGuard,
-    /// When refusals make an election a lost one.
+    /// The test for abandoning an election.
     LostElection,
-    /// Which refusals count.
+    /// The refusals that count against an election.
     CountedRefusals,
-    /// Votes that come too late.
+    /// The handling of late votes.
     LateVotes,
-    /// When others hear of the end of a slot migration.
+    /// The announcement of a completed slot migration.
     SlotNews,
     /// Manual failovers at the end of a slot migration.
     FailoverInMigration,
-    /// What a node that joins another shard has.
+    /// The eligibility of a replica that has joined another shard.
     JoiningReplica,
 }
 
 impl Axis {
-    /// What it is about, to end "both say …".
+    /// Returns a noun phrase that completes "both change …".
     pub const fn words(self) -> &'static str {
         match self {
             Axis::WhileInProgress => "what the redirect does while a failover is in progress",
@@ -161,12 +160,12 @@ impl Remedy {
     /// Every remedy.
     pub const ALL: [Remedy; Remedy::COUNT] = *Remedy::VARIANTS.first_chunk().unwrap();
 
-    /// Its name in a combination.
+    /// Returns the name used in combinations, such as `target-holds`.
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    /// The rule that it changes.
+    /// Returns the rule that the remedy changes.
     pub const fn axis(self) -> Axis {
         match self {
             Remedy::StateCheck | Remedy::Merged => Axis::WhileInProgress,
@@ -187,7 +186,7 @@ impl Remedy {
         }
     }
 
-    /// Whether it is about redirects, which need `CLIENT CAPA redirect`.
+    /// Returns whether the remedy needs `CLIENT CAPA redirect`.
     pub(crate) const fn needs_capa(self) -> bool {
         match self {
             Remedy::StateCheck
@@ -210,17 +209,17 @@ impl Remedy {
         }
     }
 
-    /// Whether it is about refusals of votes, which only 9.2 tells (`FAILOVER_AUTH_NACK`).
+    /// Returns whether the remedy needs `FAILOVER_AUTH_NACK` (9.2).
     pub(crate) const fn needs_refusals(self) -> bool {
         matches!(self, Remedy::AnswersByVoter | Remedy::CurableRefusals)
     }
 
-    /// Whether it is about `CLUSTER MIGRATESLOTS`, which exists from 9.0 on.
+    /// Returns whether the remedy needs `CLUSTER MIGRATESLOTS` (9.0).
     pub(crate) const fn needs_migrations(self) -> bool {
         matches!(self, Remedy::SlotsToldAtOnce | Remedy::FailoverAfterSlots)
     }
 
-    /// What it does, in a few words.
+    /// Returns a one-line description.
     pub const fn summary(self) -> &'static str {
         match self {
             Remedy::StateCheck => "no redirect while the node's failover is in progress",
@@ -275,7 +274,7 @@ impl Remedy {
         }
     }
 
-    /// What it cures.
+    /// Describes the problem that the remedy cures.
     pub const fn cures(self) -> &'static str {
         match self {
             Remedy::StateCheck => "the bounce in a slow hand-over",
@@ -316,7 +315,7 @@ impl Remedy {
         }
     }
 
-    /// What it costs.
+    /// Describes the remedy's drawback.
     pub const fn costs(self) -> &'static str {
         match self {
             Remedy::StateCheck => "READONLY for writes in the window, reads from a demoted node",
@@ -352,7 +351,7 @@ impl Remedy {
         }
     }
 
-    /// What it leaves.
+    /// Describes the problems that remain.
     pub const fn leaves(self) -> &'static str {
         match self {
             Remedy::StateCheck => "bounces outside a failover",
@@ -385,7 +384,7 @@ impl Remedy {
         }
     }
 
-    /// Where it comes from.
+    /// Returns the issue, pull request or code that the remedy comes from.
     pub const fn source(self) -> &'static str {
         match self {
             Remedy::StateCheck | Remedy::PauseFirst => "proposed in issue 821",
@@ -422,20 +421,20 @@ impl Remedy {
 pub struct Remedies(u32);
 
 impl Remedies {
-    /// None of them.
+    /// The empty set.
     pub const NONE: Remedies = Remedies(0);
 
-    /// With `remedy`.
+    /// Returns the set with `remedy` added.
     pub const fn with(self, remedy: Remedy) -> Remedies {
         Remedies(self.0 | 1 << remedy as u32)
     }
 
-    /// Whether `remedy` is among them.
+    /// Returns whether the set contains `remedy`.
     pub const fn has(self, remedy: Remedy) -> bool {
         self.0 & 1 << remedy as u32 != 0
     }
 
-    /// Each, in [`Remedy::ALL`]'s order.
+    /// Returns the remedies in the order of [`Remedy::ALL`].
     pub fn iter(self) -> impl Iterator<Item = Remedy> {
         Remedy::ALL
             .into_iter()

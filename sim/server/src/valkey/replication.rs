@@ -1,4 +1,4 @@
-//! What replication is made of: histories by id, places in them, the stream's pieces, snapshots.
+//! Replication primitives: replication IDs, offsets, stream entries and snapshot IDs.
 
 use std::fmt;
 use std::num::NonZeroU32;
@@ -9,8 +9,8 @@ use super::message::WriteId;
 use crate::sentinel::HelloId;
 use rebound_engine::{Hashed, HashedBytes, HashedDraw, hashed};
 
-/// A replication id. Real ones are 40 random hexadecimal digits; these are numbered per node,
-/// which is unique just as well and needs no chance.
+/// A replication ID. Real ones are 40 random hex digits. These are numbered per node, which makes
+/// them unique without randomness.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplId(NonZeroU32);
 
@@ -32,7 +32,7 @@ impl Default for ReplId {
 }
 
 impl ReplId {
-    /// The `number`th id that `node` has made; number zero is the one with which it starts.
+    /// Returns the `number`th ID that `node` generates. A node starts with number zero.
     pub fn made(node: NodeId, number: u32) -> ReplId {
         assert!(
             number < 1 << 20 && node.0 < 0xfff,
@@ -41,24 +41,24 @@ impl ReplId {
         ReplId(NonZeroU32::MIN.saturating_add(u32::from(node.0) << 20 | number))
     }
 
-    /// The node that made it.
+    /// Returns the node that generated the ID.
     pub fn node(self) -> NodeId {
         NodeId(((self.0.get() - 1) >> 20) as u16)
     }
 
-    /// Its number with that node.
+    /// Returns the ID's sequence number on that node.
     pub fn number(self) -> u32 {
         (self.0.get() - 1) & 0xf_ffff
     }
 
-    /// The whole of it, never zero.
+    /// Returns the ID as a non-zero integer.
     pub fn word(self) -> u32 {
         self.0.get()
     }
 }
 
-/// A replication offset in a message: aligned so that messages, which are moved for every event,
-/// stay small.
+/// A replication offset in a message. It is 4-byte aligned to keep messages small, since every
+/// event moves one.
 #[derive(Copy, Clone, PartialEq, Eq, Hash)]
 #[repr(Rust, packed(4))]
 pub struct Offset(u64);
@@ -82,7 +82,7 @@ impl From<u64> for Offset {
 }
 
 impl Offset {
-    /// The offset, in bytes.
+    /// Returns the offset in bytes.
     #[inline]
     pub const fn bytes(self) -> u64 {
         self.0
@@ -101,33 +101,33 @@ impl fmt::Debug for Offset {
     }
 }
 
-/// A piece of the replication stream.
+/// An entry of the replication stream.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct StreamEntry {
-    /// The offset after it.
+    /// The replication offset after this entry.
     pub end: Offset,
-    /// What it does.
+    /// The replicated operation.
     pub op: ReplOp,
 }
 
 hashed!(struct StreamEntry { end, op });
 
-/// A published message: which one of all that nodes have taken from publishers in a run.
+/// The ID of a published message, unique within a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageId(pub u32);
 
 hashed!(struct MessageId(number));
 
 impl MessageId {
-    /// Set in the numbers of Sentinels' hello messages. Those of others begin with their node's.
+    /// The top byte of hello messages. For other messages it is the node's index.
     const HELLO: u32 = 0xff << 24;
 
-    /// A hello message as a node passes it on. There are fewer different ones than 16 million.
+    /// Returns the ID under which nodes relay a hello message. `hello` must be below 2^24.
     pub(crate) const fn of_hello(hello: HelloId) -> MessageId {
         MessageId(hello.0 | MessageId::HELLO)
     }
 
-    /// Which hello message it is, if it is one.
+    /// Returns the hello message that this ID stands for, if any.
     pub(crate) const fn hello(self) -> Option<HelloId> {
         if self.0 >= MessageId::HELLO {
             Some(HelloId(self.0 & !MessageId::HELLO))
@@ -137,12 +137,12 @@ impl MessageId {
     }
 }
 
-/// What a piece of the replication stream does.
+/// An operation in the replication stream.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ReplOp {
-    /// Keeps the link alive.
+    /// `PING`, which keeps the link alive.
     Ping,
-    /// Asks for an acknowledgement.
+    /// `REPLCONF GETACK`, which asks for an acknowledgement.
     GetAck,
     /// `SET key value`.
     Set(u32, WriteId),
@@ -159,7 +159,7 @@ pub enum ReplOp {
     /// `REPLCONF HANDOVER host port`: a failover to this address is in progress (the remedy
     /// `target-holds`).
     HandOver(Addr),
-    /// `REPLCONF HANDOVER NO ONE`: it is off.
+    /// `REPLCONF HANDOVER NO ONE`: the announced failover is cancelled.
     HandOverOff,
     /// `RPUSH key element`.
     RPush(u32, WriteId),
@@ -169,16 +169,16 @@ pub enum ReplOp {
     FlushAll(WriteId),
     /// `PEXPIREAT key time`, in milliseconds since the run's start.
     ExpireAt(u32, u32),
-    /// `DEL key` of a key whose time is up.
+    /// `DEL key` for an expired key.
     Expired(u32),
-    /// `CLUSTER FAILOVER FORCE REPLICAID id`: this replica takes over, since its primary shuts down
-    /// (9.0).
+    /// `CLUSTER FAILOVER FORCE REPLICAID id`: this replica is to take over from a primary that
+    /// shuts down (9.0).
     TakeOver(NodeId),
-    /// `CLUSTER SYNCSLOTS ESTABLISH …`: keys of these slots come from another shard (9.0).
+    /// `CLUSTER SYNCSLOTS ESTABLISH …`: an import of these slots starts (9.0).
     ImportBegins(SlotRange),
-    /// These keys: what a snapshot has of the slots.
+    /// The imported keys: the snapshot's contents for these slots.
     Import(SnapshotId, SlotRange),
-    /// `CLUSTER SYNCSLOTS FINISH …`: they have all come, or are deleted again.
+    /// `CLUSTER SYNCSLOTS FINISH …`: the import has completed, or its keys have been deleted.
     ImportEnds(SlotRange),
 }
 
@@ -207,7 +207,7 @@ hashed!(
 );
 
 impl ReplOp {
-    /// The client's write that it is, if it is one.
+    /// Returns the client write that the operation replicates, if any.
     pub const fn write(self) -> Option<WriteId> {
         match self {
             ReplOp::Set(_, write)
@@ -232,7 +232,7 @@ impl ReplOp {
         }
     }
 
-    /// The key that it changes.
+    /// Returns the key that the operation changes.
     #[inline]
     pub const fn key(self) -> Option<u32> {
         match self {
@@ -259,7 +259,7 @@ impl ReplOp {
     }
 }
 
-/// A snapshot of the data, in transit in a full resynchronization; the driver keeps the data.
+/// The ID of a snapshot in transit in a full resync. The driver stores the data.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SnapshotId(pub u32);
 

@@ -1,12 +1,12 @@
-//! A behaviour's rules one by one, so that one alone can be taken over from another behaviour.
+//! Reflection over the rules of a behaviour, so that a single rule can be swapped in from another.
 
 use super::behaviour::Behaviour;
 
 /// One of the rules in which behaviours differ.
 pub struct Rule {
-    /// The field that has it, such as `while_in_progress` or `cluster.news`.
+    /// The path of the field, such as `while_in_progress` or `cluster.news`.
     pub name: &'static str,
-    /// What a behaviour makes of it.
+    /// Formats the rule's value in a behaviour.
     pub value: fn(&Behaviour) -> String,
     differs: fn(&Behaviour, &Behaviour) -> bool,
     take: fn(&mut Behaviour, &Behaviour),
@@ -14,7 +14,6 @@ pub struct Rule {
 
 macro_rules! rules {
     ($($first:ident $(. $second:ident)?;)*) => {
-        /// All of them.
         static RULES: &[Rule] = &[$(Rule {
             name: concat!(stringify!($first) $(, ".", stringify!($second))?),
             value: |of| format!("{:?}", of.$first $(. $second)?),
@@ -92,7 +91,7 @@ rules! {
 }
 
 impl Rule {
-    /// Those in which two behaviours differ.
+    /// Returns the rules in which two behaviours differ.
     pub fn between(
         one: &'static Behaviour,
         other: &'static Behaviour,
@@ -100,7 +99,7 @@ impl Rule {
         RULES.iter().filter(|rule| (rule.differs)(one, other))
     }
 
-    /// `behaviour`, but for this rule, which is `other`'s. It is kept for the life of the process.
+    /// Returns `behaviour` with this rule taken from `other`. Each call leaks its result.
     pub fn of_other(&self, behaviour: &Behaviour, other: &Behaviour) -> &'static Behaviour {
         let name = format!("{} with {} of {}", behaviour.name, self.name, other.name);
         let mut made = Behaviour {
@@ -117,7 +116,7 @@ mod tests {
     use super::*;
     use crate::valkey::BEHAVIOURS;
 
-    /// A rule that is missing from the list would stay.
+    /// Fails if a field is missing from `rules!`.
     #[test]
     fn all_rules_together_make_the_other_behaviour() {
         for one in BEHAVIOURS {

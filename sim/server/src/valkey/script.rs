@@ -1,15 +1,14 @@
-//! Scripts and functions: what they declare, which decides at which gates they stop, and what they
-//! do.
+//! Modelled Lua scripts and functions. Their declared flags decide which gates stop them.
 
 use super::command_table::CommandKind;
 use super::message::WriteId;
 use rebound_engine::hashed;
 
-/// A script or a function, which gets or sets the key that it is given.
+/// A script or function that gets or sets the key that it is given.
 ///
-/// Without a shebang a script's text says nothing of what it does. The model's have the texts
-/// `return redis.call('GET',KEYS[1])` and `return redis.call('SET',KEYS[1],'x')`, whose sha1 some
-/// errors name.
+/// A script without a shebang declares nothing. The modelled ones are `return
+/// redis.call('GET',KEYS[1])` and `return redis.call('SET',KEYS[1],'x')`, whose SHA-1 appears in
+/// some errors.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Script {
     /// `EVAL` without a shebang, which gets the key.
@@ -44,7 +43,7 @@ hashed!(
 );
 
 impl Script {
-    /// The command that runs it, with what is declared.
+    /// Returns the command that runs the script, including its declared flags.
     pub const fn command(self) -> CommandKind {
         match self {
             Script::Get | Script::Set(_) => CommandKind::Eval,
@@ -57,7 +56,7 @@ impl Script {
         }
     }
 
-    /// The write that it carries.
+    /// Returns the script's write, if it makes one.
     pub const fn write(self) -> Option<WriteId> {
         match self {
             Script::Set(write) | Script::ShebangSet(write) | Script::FunctionSet(write) => {

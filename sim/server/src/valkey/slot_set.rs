@@ -1,4 +1,4 @@
-//! Sets of hash slots, as the cluster bus carries them: one bit for each.
+//! Bitmaps of hash slots, as the cluster bus carries them.
 
 use super::hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
 
@@ -35,13 +35,11 @@ impl FromIterator<SlotRange> for SlotSet {
 }
 
 impl SlotSet {
-    /// Whether a slot is in it.
     #[inline]
     pub fn contains(&self, slot: HashSlot) -> bool {
         self.0[usize::from(slot.0 / 64)] & (1 << (slot.0 % 64)) != 0
     }
 
-    /// Puts slots in.
     pub(super) fn insert_all(&mut self, slots: SlotRange) {
         let (first, last) = (slots.first.0, slots.last.0);
         let words = usize::from(first / 64)..=usize::from(last / 64);
@@ -53,7 +51,8 @@ impl SlotSet {
         }
     }
 
-    /// The last of the slots in a row from this one on that are all in it, or all not.
+    /// Returns the last slot of the run that starts at `slot` and is wholly inside or wholly
+    /// outside the set.
     pub(super) fn last_alike(&self, slot: HashSlot) -> HashSlot {
         let alike = if self.contains(slot) { u64::MAX } else { 0 };
         let first = usize::from(slot.0 / 64);
@@ -67,17 +66,15 @@ impl SlotSet {
         HashSlot(HASH_SLOTS - 1)
     }
 
-    /// Takes everything out.
     pub fn clear(&mut self) {
         self.0.fill(0);
     }
 
-    /// Whether nothing is in it.
     pub fn is_empty(&self) -> bool {
         self.0.iter().all(|word| *word == 0)
     }
 
-    /// What is in it, in order, in as few ranges as possible.
+    /// Returns the set as maximal ranges, in ascending order.
     pub(super) fn ranges(&self) -> impl Iterator<Item = SlotRange> {
         let mut next = Some(HashSlot(0));
         let rows = std::iter::from_fn(move || {
@@ -89,7 +86,6 @@ impl SlotSet {
         rows.filter(|slots| self.contains(slots.first))
     }
 
-    /// A checksum of what is in it.
     pub(super) fn sum(&self) -> u64 {
         self.0.iter().fold(0xcbf2_9ce4_8422_2325, |sum, word| {
             (sum ^ word)

@@ -1,33 +1,34 @@
-//! What the two ends of an atomic slot migration say to each other (`CLUSTER SYNCSLOTS …`, 9.0,
-//! cluster_migrateslots.c), and what becomes of it. Both send commands, on the connection that the
-//! source opens.
+//! The protocol and progress events of atomic slot migration (`CLUSTER SYNCSLOTS …`, 9.0,
+//! cluster_migrateslots.c).
+//!
+//! Both ends send commands, on a connection that the source opens.
 
 use super::address::NodeId;
 use super::hash_slot::SlotRange;
 use super::replication::{ReplOp, SnapshotId};
 use rebound_engine::hashed;
 
-/// A command between the ends.
+/// A `CLUSTER SYNCSLOTS` subcommand.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum SyncSlots {
-    /// `ESTABLISH SOURCE node … SLOTSRANGE first last`: the only one that is answered.
+    /// `ESTABLISH SOURCE node … SLOTSRANGE first last`, the only subcommand that gets a reply.
     Establish {
-        /// Who sends it, and has the slots.
+        /// The sender, which owns the slots.
         source: NodeId,
-        /// Which.
+        /// The slots to migrate.
         slots: SlotRange,
     },
-    /// `ACK`: still here.
+    /// `ACK`, a keep-alive.
     Ack,
-    /// The slots' keys, and `SNAPSHOT-EOF` after them; the driver keeps the data.
+    /// The keys of the slots, followed by `SNAPSHOT-EOF`. The driver stores the data.
     Snapshot(SnapshotId),
-    /// A client's write on one of the slots, as replicas have it.
+    /// A client's write to one of the slots, in its replicated form.
     Write(ReplOp),
     /// `REQUEST-PAUSE`: the target has the snapshot.
     RequestPause,
-    /// `PAUSED`: the source accepts no writes, and all of them are before this.
+    /// `PAUSED`: the source has paused writes, and has sent all earlier ones.
     Paused,
-    /// `REQUEST-FAILOVER`: the target has them all.
+    /// `REQUEST-FAILOVER`: the target has applied all writes.
     RequestFailover,
     /// `FAILOVER-GRANTED`: the target may take the slots.
     FailoverGranted,
@@ -44,23 +45,23 @@ hashed!(enum SyncSlots {
     FailoverGranted,
 });
 
-/// How far an end of a migration has got.
+/// A step of a slot migration, at either end.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum MigrationStep {
-    /// The source has been told to give the slots away.
+    /// The source accepts `CLUSTER MIGRATESLOTS`.
     Exports,
-    /// The target is ready to take them.
+    /// The target accepts the import.
     Imports,
     /// The source pauses writes.
     Pauses,
     /// The source lets the target take the slots.
     Grants,
-    /// The slots are the target's: by its own word, or as the source has heard.
+    /// The target takes the slots, or the source learns that it has.
     Succeeds,
-    /// It comes to nothing.
+    /// The migration fails.
     Fails(MigrationFailure),
-    /// The target had taken the slots, and another shard, named as the other end, has taken them
-    /// without a migration.
+    /// The target had taken the slots, but lost them without a migration. The event's peer is the
+    /// node that took them.
     Undone,
 }
 
@@ -76,26 +77,26 @@ hashed!(
     }
 );
 
-/// Why an end of a migration gives up.
+/// The reason why one end aborts a slot migration.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum MigrationFailure {
-    /// The target refuses.
+    /// The target refused.
     Refused,
-    /// The connection is lost, or could not be made.
+    /// The connection was lost or could not be established.
     Disconnected,
-    /// Nothing has come for `repl-timeout`.
+    /// Nothing arrived for `repl-timeout`.
     Silent,
-    /// The pause is over, and the target has not asked for the slots.
+    /// The pause ended before the target requested the slots.
     PauseOver,
-    /// The pause is over, and nobody has heard whether the target has taken the slots.
+    /// The pause ended before the source learned whether the target took the slots.
     Unconfirmed,
-    /// The slots are somebody else's.
+    /// A third node owns the slots.
     OwnerChanged,
-    /// The target is a replica now.
+    /// The target has become a replica.
     Demoted,
     /// The data were flushed.
     Flushed,
-    /// The operator has cancelled it.
+    /// The operator cancelled the migration.
     Cancelled,
 }
 
@@ -114,7 +115,7 @@ hashed!(
 );
 
 impl MigrationFailure {
-    /// Why, in words.
+    /// Returns the reason as a clause for reports.
     pub fn in_words(self) -> &'static str {
         match self {
             MigrationFailure::Refused => "the target refuses",

@@ -1,40 +1,38 @@
-//! What nodes have answered to `CLUSTER SLOTS`: tables that are too large for a message, kept by
-//! the driver and named by number.
+//! Replies to `CLUSTER SLOTS`. They do not fit into a message, so the driver stores them by ID.
 
 use super::address::Addr;
 use super::hash_slot::HashSlot;
 use super::message::TopologyId;
 use rebound_engine::memory;
 
-/// A range of slots and who serves it, as a node of the cluster says.
+/// A range of slots and the nodes that serve it, in a `CLUSTER SLOTS` reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopologyRange {
-    /// Its first slot.
+    /// The first slot.
     pub first: HashSlot,
-    /// Its last slot.
+    /// The last slot, inclusive.
     pub last: HashSlot,
     /// The slots' owner.
     pub primary: Addr,
-    /// Its replicas that are not failed, in the order of the answer.
+    /// The owner's replicas that are not marked `FAIL`, in reply order.
     pub replicas: Vec<Addr>,
 }
 
-/// The tables of a run, by [`TopologyId`]. Equal answers have one number, so that there are only
-/// as many as there have been different views.
+/// The interned `CLUSTER SLOTS` replies of a run. Equal replies have the same [`TopologyId`].
 #[derive(Debug, Default)]
 pub struct Topologies {
     kept: Vec<Vec<TopologyRange>>,
 }
 
 impl Topologies {
-    /// Forgets all of them.
+    /// Removes all replies.
     pub fn clear(&mut self) {
         self.kept.clear();
     }
 
-    /// Keeps an answer, ranges in the order of their slots.
+    /// Interns a reply whose ranges are in slot order.
     pub fn keep(&mut self, ranges: Vec<TopologyRange>) -> TopologyId {
-        // Whoever asks again asks after a change, so what is newest is the likeliest.
+        // Clients refresh after a change, so the newest entry is the likeliest match.
         let known = self.kept.iter().rposition(|kept| *kept == ranges);
         let index = known.unwrap_or_else(|| {
             self.kept.push(ranges);
@@ -43,17 +41,16 @@ impl Topologies {
         TopologyId(index as u32)
     }
 
-    /// Bytes that they take.
+    /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
         let ranges = self.kept.iter().map(|kept| kept.len());
         ranges.map(memory::of_list::<TopologyRange>).sum()
     }
 
-    /// The ranges of an answer, in the order of their slots; slots that nobody serves are in
-    /// none.
+    /// Returns the ranges of a reply in slot order. Unserved slots are omitted.
     ///
     /// # Panics
-    /// If the answer is not of this run.
+    /// Panics if `id` is not from this run.
     pub fn get(&self, id: TopologyId) -> &[TopologyRange] {
         &self.kept[id.0 as usize]
     }

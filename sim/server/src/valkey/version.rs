@@ -3,32 +3,32 @@
 use super::base::Base;
 use super::behaviour::{BEHAVIOURS, Behaviour};
 
-/// A version's number: major, minor, patch.
+/// Major, minor and patch number.
 type Number = (u32, u32, u32);
 
-/// The patch number from which on a version is a candidate for the next minor one: 8.0.0-rc1 calls
-/// itself 7.9.240 (`VALKEY_VERSION`, version.h).
+/// The lowest patch number of a release candidate for the next minor version. 8.0.0-rc1 reports
+/// 7.9.240 (`VALKEY_VERSION`, version.h).
 const CANDIDATE: u32 = 240;
 
 impl Behaviour {
-    /// The behaviour of a server that calls itself so: `8.1.8`, `8.0.0-rc1`, `unstable`, or the
-    /// line that its binary prints, `Valkey server v=9.1.2 sha=…`. None if nobody has looked at
-    /// what such a server does.
+    /// Returns the behaviour of a server with this version, or `None` if the version is not
+    /// modelled. Accepts `8.1.8`, `8.0.0-rc1`, `unstable`, or the output of `--version`, such as
+    /// `Valkey server v=9.1.2 sha=…`.
     ///
-    /// - Redis 6.2 has two behaviours of its own, up to 6.2.7 and from 6.2.8 on. Redis 7.0 and 7.2
-    ///   are what 7.2.7 is.
-    /// - Candidates of 8.0 from the second on are 8.0.1; so is the development version of October
-    ///   2024 (`unstable`, `v=255.255.255`). That of 2 June 2026 (`unstable-20260602`) is 9.1, but
-    ///   for PR 3505. Others are not known, and what their binaries say does not tell them apart.
-    /// - Patch releases of 8.0 and 8.1 that changed how clusters elect have behaviours of their
-    ///   own: 8.0.5 and later are 8.0.9, and 8.1.0 and 8.1.1 are 8.1.1.
-    /// - Candidates of 9.0 are none of these: with which of them PR 2329 begins is not known.
+    /// - Redis 6.2 has two behaviours: up to 6.2.7, and from 6.2.8. Redis 7.0 and 7.2 map to 7.2.7.
+    /// - 8.0.0-rc2 and later candidates map to 8.0.1, as does the development version of October
+    ///   2024 (`unstable`, `v=255.255.255`). That of 2 June 2026 (`unstable-20260602`) maps to 9.1,
+    ///   from which it differs by PR 3505. Other development versions are not modelled, and their
+    ///   version strings do not distinguish them.
+    /// - Patch releases that changed cluster elections have their own behaviours: 8.0.5 and later
+    ///   map to 8.0.9, and 8.1.0 and 8.1.1 map to 8.1.1.
+    /// - Release candidates of 9.0 are not modelled, because it is unknown which of them include PR
+    ///   2329.
     pub fn of_server(version: &str) -> Option<&'static Behaviour> {
         Some(behaviour_of(base_of(called(version))?))
     }
 
-    /// The behaviour of a release by its number alone: `8.0.7`, or `7.0`. None if it is something
-    /// else, or nobody has looked at that release.
+    /// Returns the behaviour of a plain release number such as `8.0.7` or `7.0`, if it is modelled.
     pub(super) fn of_release(number: &str) -> Option<&'static Behaviour> {
         let is_number = |c: char| c.is_ascii_digit() || c == '.';
         let base = number.chars().all(is_number).then(|| base_of(number))??;
@@ -41,14 +41,14 @@ fn behaviour_of(base: Base) -> &'static Behaviour {
     plain.expect("every version has a behaviour")
 }
 
-/// The version in what a server says of itself: what follows `v=`, else all of it.
+/// Returns the word after `v=`, or all of `version` if there is none.
 fn called(version: &str) -> &str {
     let words = || version.split_whitespace();
     let after = words().find_map(|word| word.strip_prefix("v="));
     after.unwrap_or(version.trim())
 }
 
-/// The number and what follows it, without the sign between: `8.0.0-rc1` has `rc1`.
+/// Splits a version into its number and suffix. The suffix of `8.0.0-rc1` is `rc1`.
 fn parsed(called: &str) -> Option<(Number, &str)> {
     let (number, suffix) = called.split_once(['-', '+']).unwrap_or((called, ""));
     let mut parts = number.split('.').map(|part| part.parse::<u32>().ok());
@@ -62,7 +62,7 @@ fn parsed(called: &str) -> Option<(Number, &str)> {
 
 fn base_of(called: &str) -> Option<Base> {
     match called {
-        // Without a patch number it is the latest.
+        // A version without a patch number means its latest patch release.
         "6.2" => return Some(Base::V6_2),
         "8.1" => return Some(Base::V8_1),
         "unstable" => return Some(Base::V8_0_1),
@@ -186,7 +186,7 @@ mod tests {
         assert_eq!(found, Ok("8.1+target-holds"));
     }
 
-    /// Each version's own name and aliases are versions of it.
+    /// The name and aliases of each base version map back to it.
     #[test]
     fn names_of_versions_are_versions() {
         for base in Base::ALL {

@@ -1,4 +1,4 @@
-//! Sentinels driven by hand, with nodes that answer at once and do as they are told.
+//! A test harness that drives Sentinels against mock nodes, which reply at once.
 
 use std::collections::VecDeque;
 
@@ -10,23 +10,21 @@ use crate::valkey::{
 };
 use rebound_engine::{Chooser, StreamId};
 
-/// A node as it answers.
+/// A mock node.
 pub(super) struct Node {
     pub(super) alive: bool,
-    /// Whether it carries out orders.
+    /// The node executes reconfiguration commands.
     pub(super) obeys: bool,
     pub(super) primary: Option<Addr>,
     pub(super) failing_over: bool,
     pub(super) offset: u64,
     pub(super) priority: u32,
     pub(super) run_id: u32,
-    /// Whether it loads its data.
     pub(super) loading: bool,
-    /// For how long it has been without its primary.
     pub(super) link_down_seconds: i16,
 }
 
-/// A Sentinel and its surroundings.
+/// A Sentinel with its driver state.
 pub(super) struct Watcher {
     pub(super) sentinel: Sentinel,
     pub(super) streams: [StreamId; 3],
@@ -47,7 +45,7 @@ pub(super) struct Bench {
 }
 
 impl Bench {
-    /// A with its replicas, and one Sentinel that is a quorum by itself.
+    /// Creates primary A, its replicas, and one Sentinel with a quorum of 1.
     pub(super) fn new(config: SentinelConfig, nodes: u16) -> Bench {
         let config = SentinelConfig {
             quorum: 1,
@@ -106,7 +104,7 @@ impl Bench {
         &mut self.watchers[usize::from(id.0)]
     }
 
-    /// Tells the first Sentinel something.
+    /// Sends an operator command to the first Sentinel.
     pub(super) fn command(&mut self, command: SentinelCommand) {
         self.input(SentinelId(0), Input::Command(command));
     }
@@ -165,7 +163,7 @@ impl Bench {
                         self.inputs.push_back(then(reply));
                     }
                 }
-                // A connection is called after who has opened it.
+                // An incoming connection is numbered after the Sentinel that opened it.
                 Party::Sentinel(other) => {
                     let peer = PeerSlot(id.0.into());
                     self.inputs
@@ -181,7 +179,6 @@ impl Bench {
         }
     }
 
-    /// A Sentinel dies.
     pub(super) fn kill(&mut self, id: SentinelId) {
         let watcher = self.watcher(id);
         watcher.alive = false;
@@ -193,7 +190,6 @@ impl Bench {
         }
     }
 
-    /// It is started again.
     pub(super) fn revive(&mut self, id: SentinelId) {
         self.watcher(id).alive = true;
         self.input(id, Input::Start);
@@ -242,7 +238,7 @@ impl Bench {
             return Some(self.info(node));
         }
         if let Command::Hello(hello) = command {
-            // Everybody has subscribed.
+            // Every Sentinel is subscribed.
             let message = Reply::Published(MessageId::of_hello(hello));
             let slot = ConnSlot::subscription(Party::Node(node));
             for id in (0..self.watchers.len() as u8).map(SentinelId) {
@@ -291,7 +287,7 @@ impl Bench {
         self.now = end;
     }
 
-    /// A machine falls silent: its connections end and nobody can connect.
+    /// Takes a node down: its connections close, and new ones fail.
     pub(super) fn silence(&mut self, node: NodeId) {
         self.node(node).alive = false;
         for id in (0..self.watchers.len() as u8).map(SentinelId) {
@@ -306,7 +302,7 @@ impl Bench {
         to.map(|(_, _, command)| *command).collect()
     }
 
-    /// When this was first said.
+    /// Returns the time of the first such event.
     pub(super) fn when(&self, notice: Note) -> Option<Time> {
         let found = self
             .notices
@@ -320,7 +316,7 @@ impl Bench {
         said.any(|(_, _, other, about)| (*other, *about) == (notice, Party::Node(node)))
     }
 
-    /// When each Sentinel has said this, in the order in which they did.
+    /// Returns the Sentinel and time of each such event, in order.
     pub(super) fn each(&self, notice: Note) -> Vec<(SentinelId, Time)> {
         let said = self
             .notices

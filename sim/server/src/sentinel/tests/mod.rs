@@ -1,4 +1,4 @@
-//! What Sentinels do, driven by hand.
+//! Unit tests of the Sentinel state machine.
 
 mod bench;
 
@@ -54,7 +54,7 @@ fn a_silent_primary_is_replaced_by_the_replica_that_has_most() {
     assert_eq!(bench.orders_to(A), []);
 }
 
-/// The order of 4 × the period of hello messages, seen at the second INFO.
+/// The conversion waits for four hello periods, so the second INFO triggers it.
 #[test]
 fn the_old_primary_is_converted_after_its_second_info() {
     let mut bench = Bench::new(SentinelConfig::default(), 2);
@@ -136,7 +136,7 @@ fn a_coordinated_failover_that_promotes_nobody_is_forgotten() {
     assert_eq!(bench.orders_to(B), []);
 }
 
-/// Issue 1291: a primary that calls itself a replica is down after `down-after` + 20 s.
+/// Issue 1291: a primary that reports the replica role is down after `down-after` + 20 s.
 #[test]
 fn a_failover_without_sentinel_is_failed_over_again() {
     let mut bench = Bench::new(quick(), 2);
@@ -196,7 +196,7 @@ fn a_primary_that_has_loaded_in_time_stays() {
     assert!(!bench.said(Note::Down, A));
 }
 
-/// Since 9.0, and only then: a replica stuck in a failover is told to abort it.
+/// Since 9.0, a replica that is stuck in a failover gets `FAILOVER ABORT`.
 #[test]
 fn a_replica_that_is_stuck_in_a_failover_is_freed() {
     for (release, freed) in [(Release::V9_0, true), (Release::V8_0, false)] {
@@ -244,8 +244,7 @@ fn slots_say_where_they_lead() {
     }
 }
 
-/// The leader is the last to switch, a second after the others, and the next INFO is what it waits
-/// for.
+/// The leader waits for the next INFO, so it switches a second after the others.
 #[test]
 fn three_sentinels_elect_one_which_switches_last() {
     let mut bench = Bench::with_sentinels(quick(), 3, 3);
@@ -286,7 +285,7 @@ fn without_a_quorum_nobody_tries_and_without_a_majority_nobody_is_elected() {
         assert_eq!(!bench.each(Note::NotElected).is_empty(), tries);
         assert_eq!(bench.each(Note::ElectedLeader), []);
         if tries {
-            // Each time after twice failover-timeout, and up to a second.
+            // Attempts are twice `failover-timeout` apart, plus up to a second.
             let tried = bench.each(Note::TryFailover);
             let apart = tried[1].1.since(tried[0].1);
             assert!(apart >= Duration::secs(10) && apart < Duration::millis(11_200));
@@ -294,7 +293,7 @@ fn without_a_quorum_nobody_tries_and_without_a_majority_nobody_is_elected() {
     }
 }
 
-/// Its time of the primary's death is too late for good, so that all links seem broken too long.
+/// The Sentinel dates the primary's death too late, so every link seems down for too long.
 #[test]
 fn who_starts_long_after_the_death_finds_no_good_replica() {
     for (seconds, finds) in [(19, true), (30, false)] {
@@ -325,7 +324,7 @@ fn the_lowest_priority_is_promoted_and_zero_never() {
     }
 }
 
-/// It forgets all but the primary, and meets them again: the replicas with the next INFO.
+/// Sentinel keeps only the primary. It rediscovers the replicas with the next INFO.
 #[test]
 fn a_reset_forgets_replicas_and_sentinels() {
     let mut bench = Bench::with_sentinels(quick(), 3, 3);

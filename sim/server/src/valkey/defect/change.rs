@@ -80,7 +80,7 @@ impl Defect {
     }
 }
 
-/// Moves a gate in front of another, if there are both.
+/// Moves `gate` in front of `before`, if the behaviour has both.
 fn moved(of: &mut Behaviour, gate: Gate, before: Gate) {
     let mut order: Vec<Gate> = of.gates.iter().copied().filter(|g| *g != gate).collect();
     let place = order.iter().position(|other| *other == before);
@@ -95,15 +95,15 @@ fn left_out(of: &mut Behaviour, gate: Gate) {
     of.gates = others.collect::<Vec<_>>().leak();
 }
 
-/// Broken behaviours that somebody has asked for: few, so each is kept for the life of the process.
+/// The interned behaviours with a defect. There are few, so they are leaked.
 static BROKEN: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
 impl Behaviour {
-    /// This one with a defect, called `8.0.1 but pause-lifted-early`; none if it is like that without
-    /// one. The same two always make the same behaviour.
+    /// Returns this behaviour with `defect`, under a name such as `8.0.1 but pause-lifted-early`.
+    /// Returns `None` if the defect changes nothing. Equal arguments return the same reference.
     pub fn broken_by(&self, defect: Defect) -> Option<&'static Behaviour> {
         let name = [self.name, Defect::BUT, defect.name()].concat();
-        // A panic elsewhere cannot have left the list half-written: it is only pushed to.
+        // The list is only pushed to, so a panic cannot have left it inconsistent.
         let mut known = BROKEN.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(found) = known.iter().copied().find(|known| known.name == name) {
             return Some(found);

@@ -1,5 +1,8 @@
-//! Deliberate defects: the rules of a version, each broken on purpose. Recordings of real servers
-//! must give such a model away, and a scenario that notices none of them cannot fail.
+//! Injected bugs for mutation testing. Each defect breaks one rule of a version.
+//!
+//! The comparison with recordings of real servers must detect every defect, and a scenario that
+//! detects none of them cannot fail. A defect changes the behaviour's data if the rule is data.
+//! Otherwise the code of the rule tests [`Behaviour::defect`].
 
 mod change;
 
@@ -7,8 +10,8 @@ use strum::{EnumCount, EnumMessage, IntoStaticStr, VariantArray};
 
 use super::server::Turn;
 
-/// A rule that is broken. What is said of it in a line here is what users read; the message names the
-/// function of Valkey that has the rule.
+/// An injected bug. Each variant's one-line doc comment is shown to users, and its `message` names
+/// the Valkey function that implements the rule.
 #[derive(
     Copy,
     Clone,
@@ -25,7 +28,7 @@ use super::server::Turn;
 #[repr(u8)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Defect {
-    // How commands are refused, redirected or held.
+    // Refusing, redirecting and postponing commands.
     /// The pause is checked before the redirect.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     PauseBeforeRedirect,
@@ -169,7 +172,7 @@ pub enum Defect {
     #[strum(message = "replicationCron, 8.0.1 replication.c:4496")]
     AcknowledgedAtOnce,
 
-    // Processes that end and start.
+    // Shutdown and restart.
     /// `SHUTDOWN` waits for no replica.
     #[strum(message = "prepareForShutdown, 8.0.1 server.c (PR 9872)")]
     ShutdownHurries,
@@ -223,36 +226,36 @@ pub enum Defect {
 }
 
 impl Defect {
-    /// Every defect, by what it is about.
+    /// Every defect, grouped by topic.
     pub const ALL: [Defect; Defect::COUNT] = *Defect::VARIANTS.first_chunk().unwrap();
 
-    /// What stands between a behaviour's name and that of its defect.
+    /// The separator between a behaviour's name and its defect's name.
     pub const BUT: &str = " but ";
 
-    /// The defect of this name, if there is one.
+    /// Looks up a defect by name.
     pub fn named(name: &str) -> Option<Defect> {
         let mut all = Defect::ALL.into_iter();
         all.find(|defect| defect.name() == name)
     }
 
-    /// Its name, such as `pause-lifted-early`.
+    /// Returns the name, such as `pause-lifted-early`.
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    /// What goes wrong, in a sentence.
+    /// Returns a one-sentence description.
     pub fn what(self) -> &'static str {
         self.get_documentation().unwrap_or_default()
     }
 
-    /// The function of Valkey that has the rule, the version, and where that has it.
+    /// Returns the Valkey function that implements the rule, with its version and location.
     pub fn source(self) -> &'static str {
         self.get_message().unwrap_or_default()
     }
 }
 
 impl Turn<'_> {
-    /// Whether the node has this defect.
+    /// Returns whether the node runs with `defect`.
     #[inline]
     pub(super) fn has(&self, defect: Defect) -> bool {
         self.behaviour.defect == Some(defect)

@@ -5,9 +5,11 @@ use crate::valkey::config::Config;
 use rebound_engine::{Duration, Time};
 
 impl Server {
-    /// Forgets what no rule will look at again, so that servers that will do the same are equal
-    /// whatever they have been through. Connections count as heard of just now: this is for who
-    /// looks no further ahead than `repl-timeout`.
+    /// Clears state that no rule will read again, so that the model checker can merge equivalent
+    /// servers.
+    ///
+    /// This resets the idle time of every connection, so it is valid only for searches that span
+    /// less than `repl-timeout`.
     pub fn forget_the_past(&mut self, now: Time, config: &Config) {
         self.free.sort_unstable_by(|one, other| other.cmp(one));
         self.dropped.clear();

@@ -1,5 +1,5 @@
-//! Blocked clients: `BLPOP`, `XREAD` and `WAIT`, postponed commands, and what a change of role does to
-//! them (`blocked.c`).
+//! Blocked clients (`blocked.c`): `BLPOP`, `XREAD`, `WAIT`, postponed commands, `CLIENT UNBLOCK`,
+//! and the effect of a role change on them.
 
 use super::client::Blocked;
 use super::execute::deadline;
@@ -13,23 +13,23 @@ use crate::valkey::error::ErrorKind;
 use crate::valkey::message::{Reply, Tag, WriteId};
 use crate::valkey::replication::ReplOp;
 
-/// A moment at which blocked clients may be dealt with.
+/// A role change that may unblock clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum RoleChange {
-    /// A failover demotes the node; its outcome is open.
+    /// A failover demotes the node, and its outcome is still open.
     FailoverInProgress,
     /// The failover has succeeded.
     FailoverSucceeded,
-    /// REPLICAOF gives the node a primary, or another one.
+    /// REPLICAOF makes the node a replica or changes its primary.
     ReplicaOf,
-    /// In cluster mode the node learns that it is a replica, or of whom.
+    /// Cluster mode makes the node a replica or changes its primary.
     ClusterSetPrimary,
 }
 
-/// What becomes of a blocked client.
+/// The treatment of a blocked client after a role change.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Fate {
-    /// It waits on.
+    /// It stays blocked.
     Stay,
     /// `-REDIRECT` to the node's primary.
     Redirect(Addr),
@@ -38,8 +38,8 @@ enum Fate {
 }
 
 impl Server {
-    /// `blockedBeforeSleep` (8.0.1, blocked.c:718): time-outs, `WAIT`, then every unblocked
-    /// client's command and input, first in first out.
+    /// `blockedBeforeSleep` (8.0.1, blocked.c:718): handles timeouts and `WAIT`, then the command
+    /// and pending input of every unblocked client in FIFO order.
     pub(super) fn blocked_before_sleep(&mut self, turn: &mut Turn<'_>) {
         for slot in self
             .blocked
@@ -63,7 +63,7 @@ impl Server {
         }
     }
 
-    /// Ends a blocking command with `reply`; input behind it is read in `beforeSleep`.
+    /// Ends a blocking command with `reply`. Pipelined input is processed in `beforeSleep`.
     pub(super) fn unblock(&mut self, slot: ConnSlot, tag: Tag, reply: Reply, turn: &mut Turn<'_>) {
         self.stop_waiting(slot);
         self.reply(slot, tag, reply, turn);
@@ -71,14 +71,14 @@ impl Server {
         self.clients[slot.0 as usize].place = place;
     }
 
-    /// A client blocks: whoever came before is served before it.
+    /// Blocks a client behind those that are already waiting.
     pub(super) fn block(&mut self, slot: ConnSlot, blocked: Blocked) {
         let client = &mut self.clients[slot.0 as usize];
         client.blocked = blocked;
         client.place = self.blocked.join(slot, blocked);
     }
 
-    /// `BLPOP` of a list that has no element.
+    /// Blocks a client in `BLPOP` on an empty list.
     pub(super) fn block_for_element(
         &mut self,
         slot: ConnSlot,
@@ -100,8 +100,8 @@ impl Server {
         self.block(slot, blocked);
     }
 
-    /// `handleClientsBlockedOnKeys`: lists that have grown serve who waits for them, the longest
-    /// waiting first; streams serve everybody.
+    /// `handleClientsBlockedOnKeys`: a list that has grown serves its waiters in FIFO order. A
+    /// stream serves all of them.
     pub(super) fn handle_clients_blocked_on_keys(&mut self, turn: &mut Turn<'_>) {
         while let Some(ready) = self.ready_keys.pop() {
             while self.data.list_len(ready) > 0 {
@@ -132,7 +132,7 @@ impl Server {
         }
     }
 
-    /// Everybody who waits for a stream gets what was added.
+    /// Unblocks every client that waits for `stream`.
     pub(super) fn serve_stream(&mut self, stream: u32, turn: &mut Turn<'_>) {
         loop {
             let waiting = self.blocked.on_key(stream).find_map(|slot| {
@@ -151,7 +151,7 @@ impl Server {
         }
     }
 
-    /// `WAIT` (8.0.1, replication.c:4314). `None` if it blocks.
+    /// `WAIT` (8.0.1, replication.c:4314). Returns `None` if it blocks.
     pub(super) fn wait(
         &mut self,
         slot: ConnSlot,
@@ -185,8 +185,7 @@ impl Server {
         None
     }
 
-    /// Deals with blocked clients if this is the moment for it; [`BlockedClients`] says why it
-    /// is.
+    /// Unblocks clients if the behaviour's [`BlockedClients`] rule applies to this role change.
     pub(super) fn role_changed_for_blocked_clients(
         &mut self,
         change: RoleChange,
@@ -216,9 +215,9 @@ impl Server {
         }
     }
 
-    /// `disconnectAllBlockedClients` (8.0.1, blocked.c:279), in 9.x
-    /// `disconnectOrRedirectAllBlockedClients`. Postponed clients are not among `blocked`. What
-    /// is pipelined behind a command is dropped with the connection, and read on if that stays.
+    /// `disconnectAllBlockedClients` (8.0.1, blocked.c:279), or
+    /// `disconnectOrRedirectAllBlockedClients` in 9.x. Postponed clients are not in `blocked`.
+    /// Pipelined input is dropped if the connection closes, and processed otherwise.
     fn disconnect_or_redirect_all_blocked_clients(&mut self, turn: &mut Turn<'_>) {
         for slot in self.blocked.backward() {
             let client = &self.clients[slot.0 as usize];
@@ -231,7 +230,7 @@ impl Server {
             if self.cluster.is_some()
                 && turn.behaviour.blocked_clients == BlockedClients::RedirectAtCompletion
             {
-                // In cluster mode 9.x asks who serves the key, and lets others wait on.
+                // In cluster mode 9.x redirects by the key's owner, and other clients stay blocked.
                 self.redirect_blocked_client_if_needed(slot, turn);
                 continue;
             }
@@ -251,9 +250,9 @@ impl Server {
         }
     }
 
-    /// What becomes of a client that is blocked in `kind`, in the order in which
-    /// `disconnectOrRedirectAllBlockedClients` (9.x, blocked.c) asks. `WAIT` does not write, so
-    /// it too waits on after `READONLY`; it waits for no key, so it is never redirected.
+    /// Decides the treatment of a client blocked in `kind`, with the checks in the order of
+    /// `disconnectOrRedirectAllBlockedClients` (9.x, blocked.c). `WAIT` does not write, so it stays
+    /// blocked after `READONLY`. It has no key, so it is never redirected.
     fn fate(&self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) -> Fate {
         match turn.behaviour.blocked_clients {
             BlockedClients::UnblockAtDemotion | BlockedClients::UnblockAtCompletion => {
@@ -284,8 +283,8 @@ impl Server {
         }
     }
 
-    /// Whether the stream from the primary must wait: a pause of this node holds its primary
-    /// link too, since the pause's gate knows only replicas as exempt (8.0.1, server.c:4134).
+    /// Returns whether a pause holds back `op`. The pause gate exempts only replicas, so it also
+    /// applies to the link from the primary (8.0.1, server.c:4134).
     pub(super) fn stream_is_paused(&self, op: ReplOp) -> bool {
         if self.pause.is_empty() {
             return false;

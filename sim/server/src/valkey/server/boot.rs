@@ -1,4 +1,4 @@
-//! How a server starts and dies, and what its disk keeps in between.
+//! Server startup and crash, and the state that persists on disk in between.
 
 use super::failover::Failover;
 use super::handshake::ReplState;
@@ -17,59 +17,59 @@ use crate::valkey::replication::ReplId;
 use rebound_engine::Duration;
 use rebound_net::HostId;
 
-/// When `serverCron` runs first in a process, counted from its start (8.0.1, server.c:2732).
+/// The delay from process start to the first `serverCron` (8.0.1, server.c:2732).
 const FIRST_CRON: Duration = Duration::millis(1);
 
 /// The replication offset with which every node starts.
 pub(super) const INITIAL_OFFSET: u64 = 1_000;
 
-/// What a server finds when it starts: an RDB file with its replication id, and its
-/// configuration file.
+/// A node's persistent state: an RDB file with its replication ID, and the configuration file.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Disk {
     pub(super) data: Data,
     pub(super) replid: ReplId,
     pub(super) offset: u64,
-    /// In addition to the replication id (`rdbSaveInfoAuxFields` saves that one).
+    /// Saved beside the replication ID (`rdbSaveInfoAuxFields`).
     pub(super) redirect_epoch: Epoch,
     pub(super) file: ConfigFile,
-    /// What the file says of everything else: `CONFIG SET` changes the process alone.
+    /// The other settings in the file. `CONFIG SET` changes only the running process.
     pub(super) config: Config,
 }
 
-/// The line `replicaof` of the configuration file.
+/// The `replicaof` line of the configuration file.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum ConfigFile {
-    /// As it was when the run began.
+    /// Unchanged since the start of the run.
     #[default]
     AsGiven,
-    /// As `CONFIG REWRITE` has written it last: the primary, or none.
+    /// The primary, if any, as of the last `CONFIG REWRITE`.
     Rewritten(Option<Addr>),
 }
 
-/// Since when a process has been there.
+/// The way a server process comes into existence.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Start {
-    /// Since before the run, synchronized with its primary and its replicas. `serverCron` is
-    /// `phase` into its second. The first `replicationCron` is over: the PING that is due in it
-    /// (8.0.1, replication.c:4545) went to nobody, for no replica is attached to a process that
-    /// has just started, and the next one is due nine runs later.
+    /// The process was running before time zero, in sync with its primary and replicas.
+    ///
+    /// Its first `replicationCron` has already run. No replica is attached to a new process, so
+    /// that run's PING (8.0.1, replication.c:4545) reached none, and the next one is due nine runs
+    /// later.
     Earlier {
-        /// Less than a second.
+        /// The phase of `serverCron` within its second.
         phase: Duration,
-        /// Its machine's, which later processes have too.
+        /// The host's clock, which later processes inherit.
         clock: Clock,
-        /// Whether the nodes of a cluster have pinged each other in turn. If not, all do it now.
+        /// The cluster nodes' last pings are staggered. Otherwise all of them ping at time zero.
         in_turn: bool,
     },
-    /// Since now: the crons count from zero, and run first after a millisecond.
+    /// The process starts now. Its crons count from zero and first run after 1 ms.
     Now,
 }
 
 impl Server {
-    /// Prepares for a new run: an empty disk with the replication history of the primary (`root`)
-    /// that the node follows at the start, at once or through others, as if all that follow it
-    /// had been synchronized before.
+    /// Restores the initial state for a new run. The disk is empty and carries the replication ID
+    /// of `root`, the primary at the top of the node's replication chain, as if the chain were in
+    /// sync.
     pub fn reset(&mut self, root: NodeId) {
         self.data.clear();
         self.disk.data.clear();
@@ -89,8 +89,8 @@ impl Server {
         self.forget_process();
     }
 
-    /// Forgets what a process has in memory, the data aside. Each field is named, so that a new
-    /// one does not compile until it is decided whether it outlives the process, and the run.
+    /// Clears the process's memory, except for the dataset. The pattern names every field, so a new
+    /// one does not compile until it is classified as volatile or persistent.
     fn forget_process(&mut self) {
         let Server {
             node: _,
@@ -124,7 +124,7 @@ impl Server {
             closing,
             handled,
             stalled,
-            // As `boot` finds them on disk, or sets them.
+            // `boot` loads or sets these.
             data: _,
             replid: _,
             offset: _,
@@ -133,7 +133,7 @@ impl Server {
             cron_loops: _,
             replication_cron_loops: _,
             next_cron: _,
-            // What outlives the process. `reset` prepares it for a new run.
+            // These outlive the process. `reset` prepares them for a new run.
             clock: _,
             disk: _,
             run_id: _,
@@ -175,16 +175,16 @@ impl Server {
         *stalled = Duration::ZERO;
     }
 
-    /// Starts the process: loads the disk's data, takes the role that the configuration file
-    /// says, and connects to its primary if it has one, in the first `replicationCron`. `primary`
-    /// is what the file said when the run began; `CONFIG REWRITE` overrules it. Until the data are
-    /// loaded it says nothing of its role.
+    /// Starts the process. It loads the data on disk and takes the role in the configuration file.
+    /// A replica connects to its primary in the first `replicationCron`. The role is traced once
+    /// the data are loaded.
     ///
-    /// A primary that finds a replication id on disk keeps it as its second one, so that
-    /// replicas can go on; a replica synthesizes a cached primary from it
-    /// (8.0.1, `rdbLoad` and `replicationCachePrimaryUsingMyself`).
+    /// `primary` is the file's initial `replicaof`, which `CONFIG REWRITE` overrides. A cluster
+    /// node takes its role from `nodes.conf` instead.
     ///
-    /// A node of a cluster has its role from `nodes.conf` instead.
+    /// A primary keeps the replication ID on disk as its second ID, so that replicas can resync
+    /// partially. A replica synthesises a cached primary from it (8.0.1, `rdbLoad` and
+    /// `replicationCachePrimaryUsingMyself`).
     pub fn boot(&mut self, primary: Option<Addr>, start: Start, turn: &mut Turn<'_>) {
         let restarted = start == Start::Now;
         match start {
@@ -222,12 +222,14 @@ impl Server {
             self.replid = self.disk.replid;
         }
         if restarted && (primary.is_some() || !turn.behaviour.redis.history_is_loaded) {
-            // `loadDataFromDisk` (8.0.1, server.c) creates one only for a primary, in 6.2 for nobody.
+            // `loadDataFromDisk` (8.0.1, server.c) creates a backlog only for a primary, and in 6.2
+            // never.
             self.backlog.forget()
         } else {
             self.backlog.start_at(self.offset)
         }
-        // `loadDataFromDisk` makes one only from what a file says: without one, PSYNC asks for nothing.
+        // `loadDataFromDisk` caches a primary only from an RDB file. Otherwise `PSYNC ? -1`
+        // follows.
         let without_file = restarted && turn.config.persistence == Persistence::None;
         if primary.is_some() && !without_file {
             self.cached = Some((self.replid, self.offset));
@@ -270,8 +272,8 @@ impl Server {
         }
     }
 
-    /// `CONFIG REWRITE` (8.0.1, config.c `rewriteConfigReplicaOfOption`): the file names the
-    /// present primary, or none. In `failover-in-progress` that is the failover's target.
+    /// `CONFIG REWRITE` (8.0.1, `rewriteConfigReplicaOfOption` in config.c) saves the current
+    /// primary, if any. In `failover-in-progress` that is the failover's target.
     pub(super) fn config_rewrite(&mut self, turn: &Turn<'_>) {
         if !turn.has(Defect::RoleNotSaved) {
             self.disk.file = ConfigFile::Rewritten(self.primary);
@@ -279,13 +281,13 @@ impl Server {
         self.disk.config = turn.config.clone();
     }
 
-    /// The next replication id that the node makes.
+    /// Generates the node's next replication ID.
     pub(super) fn new_replid(&mut self) -> ReplId {
         self.replids_made += 1;
         ReplId::made(self.node, self.replids_made)
     }
 
-    /// The data are saved to disk.
+    /// Saves the dataset and the replication state to disk.
     pub(super) fn save(&mut self) {
         self.disk.data.copy_from(&self.data);
         self.disk.replid = self.replid;
@@ -293,7 +295,7 @@ impl Server {
         self.disk.redirect_epoch = self.redirect_epoch;
     }
 
-    /// The process dies. What the disk keeps depends on the configuration.
+    /// Kills the process. `config.persistence` decides what survives on disk.
     pub fn crash(&mut self, config: &Config) {
         match config.persistence {
             Persistence::None => {

@@ -1,4 +1,4 @@
-//! A server's view of one accepted connection (`client`).
+//! A server's state for one accepted connection (`client`), and `CLIENT KILL`.
 
 use std::collections::VecDeque;
 
@@ -9,13 +9,12 @@ use crate::valkey::message::{Request, Tag, WriteId};
 use rebound_engine::Time;
 use rebound_net::HostId;
 
-/// What a connection is blocked in.
+/// The operation in which a client is blocked.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum Blocked {
-    /// Nothing.
     #[default]
     No,
-    /// A command that was postponed (`BLOCKED_POSTPONE`), kept to be run again from the top.
+    /// A postponed command (`BLOCKED_POSTPONE`), which will pass all gates again.
     Postponed(Request),
     /// A postponed command that is about to be run again.
     Released(Request),
@@ -41,38 +40,37 @@ pub(super) enum Blocked {
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Client {
     pub(super) peer: Option<HostId>,
-    /// `CLIENT CAPA redirect` was said.
+    /// The client has sent `CLIENT CAPA redirect`.
     pub(super) capa: bool,
-    /// `READONLY` was said.
+    /// The client has sent `READONLY`.
     pub(super) readonly: bool,
-    /// `ASKING` was said, for the next command.
+    /// The client has sent `ASKING` for the next command.
     pub(super) asking: bool,
     pub(super) in_multi: bool,
     /// A command could not be queued, so EXEC aborts.
     pub(super) dirty_exec: bool,
     pub(super) queue: Vec<(Tag, Command)>,
     pub(super) blocked: Blocked,
-    /// The module's command that waits for a list, to be called again.
+    /// The blocked module command, which is called again when a key is ready.
     pub(super) blocked_call: Option<CallId>,
-    /// `HELLO 3` was said.
+    /// The client has sent `HELLO 3`.
     pub(super) resp3: bool,
-    /// Where it stands in the line of those that wait for what it waits for.
+    /// The client's position in the wait queue that `blocked` implies.
     pub(super) place: Place,
-    /// Requests behind the one that blocks.
+    /// Requests pipelined behind the blocked one.
     pub(super) input: VecDeque<Request>,
     pub(super) subscriptions: u32,
-    /// `WATCH` was said of a key.
+    /// The client watches at least one key.
     pub(super) watches: bool,
     /// A watched key has changed (`CLIENT_DIRTY_CAS`).
     pub(super) dirty_cas: bool,
-    /// When something last went to or fro (`lastinteraction`); none before `clientsCron` has
-    /// seen the connection.
+    /// `lastinteraction`, or `None` until there is traffic or `clientsCron` visits the connection.
     pub(super) last_interaction: Option<Time>,
-    /// `AUTH` was said.
+    /// The client has sent `AUTH`.
     pub(super) authenticated: bool,
-    /// `REPLCONF capa dual-channel` was said.
+    /// The client has sent `REPLCONF capa dual-channel`.
     pub(super) dual_channel: bool,
-    /// The connection is a replica's.
+    /// The client is a replica.
     pub(super) replica: bool,
     /// The address that a replica announces.
     pub(super) announced: Option<Addr>,
@@ -105,7 +103,7 @@ impl Client {
         self.peer.is_some()
     }
 
-    /// Whether requests that come now have to wait.
+    /// Returns whether new requests have to wait.
     #[inline]
     pub(super) fn is_waiting(&self) -> bool {
         !matches!(self.blocked, Blocked::No)
@@ -117,7 +115,7 @@ impl Client {
         }
     }
 
-    /// Drops a transaction, but for what is watched (`Server::discard_transaction`).
+    /// Discards a transaction, but not its watched keys (see `Server::discard_transaction`).
     pub(super) fn discard(&mut self) {
         self.in_multi = false;
         self.dirty_exec = false;

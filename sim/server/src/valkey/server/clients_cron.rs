@@ -3,12 +3,12 @@
 use super::client::Blocked;
 use super::{ConnSlot, Effect, Server, Turn};
 
-/// Clients that `clientsCron` looks at in a tick, at least (`CLIENTS_CRON_MIN_ITERATIONS`).
+/// The minimum number of clients that one `clientsCron` visits (`CLIENTS_CRON_MIN_ITERATIONS`).
 const CLIENTS_CRON_MIN: usize = 5;
 
 impl Server {
-    /// `clientsCron` (8.0.1, server.c): each tick looks at some of the clients in turn, so that
-    /// each is seen about once a second.
+    /// `clientsCron` (8.0.1, server.c) visits some clients in each tick, round-robin, so that it
+    /// sees each about once a second.
     pub(super) fn clients_cron(&mut self, turn: &mut Turn<'_>) {
         let places = self.clients.len();
         let open = places - self.free.len();
@@ -16,7 +16,7 @@ impl Server {
         let mut left = (open / hz).max(CLIENTS_CRON_MIN).min(open);
         let idle_matters = turn.config.timeout.0 > 0;
         if self.blocked.is_empty() && !idle_matters {
-            // Nobody would notice; whose turn it is moves on all the same.
+            // No visit can have an effect, so only the cursor advances.
             self.clients_cron_place += left;
             return;
         }
@@ -36,9 +36,9 @@ impl Server {
         }
     }
 
-    /// `clientsCronHandleTimeout` (8.0.1, timeout.c:35): a connection on which nothing has
-    /// happened for longer than `timeout` is closed, unless its client is blocked (a postponed
-    /// one is), subscribes, or is a replica. Returns whether it was.
+    /// `clientsCronHandleTimeout` (8.0.1, timeout.c:35) closes a connection that has been idle for
+    /// longer than `timeout`. Blocked and postponed clients, subscribers and replicas are exempt.
+    /// Returns whether it closed the connection.
     fn close_if_idle(&mut self, slot: ConnSlot, turn: &mut Turn<'_>) -> bool {
         let client = &mut self.clients[slot.0 as usize];
         let exempt = client.replica

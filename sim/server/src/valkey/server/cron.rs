@@ -1,4 +1,4 @@
-//! `serverCron` and `replicationCron`: what happens by the clock.
+//! Periodic tasks: `serverCron`, `replicationCron` and `clientsCron`.
 
 use super::handshake::ReplState;
 use super::{Effect, Server, Turn};
@@ -6,8 +6,8 @@ use crate::valkey::message::{FailoverState, LinkState};
 use rebound_engine::Duration;
 
 impl Server {
-    /// `serverCron` (8.0.1, server.c:1260), `hz` times a second: pauses that have run out, and
-    /// `replicationCron` every second, or every 100 ms while a failover is in progress (1445).
+    /// `serverCron` (8.0.1, server.c:1260) runs `hz` times a second and expires pauses. It runs
+    /// `replicationCron` every second, or every 100 ms during a failover (line 1445).
     pub(super) fn server_cron(&mut self, turn: &mut Turn<'_>) {
         let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
         self.next_cron = turn.now + period + self.clock.late;
@@ -44,7 +44,7 @@ impl Server {
         if silent {
             match self.link.state() {
                 LinkState::Up => {
-                    // The primary has been silent: `freeClient`, and a new attempt at once.
+                    // The primary has timed out: `freeClient`, then reconnect at once.
                     turn.effects.push(Effect::LinkClose(self.link.number));
                     self.link_lost(self.link.number, turn);
                 }

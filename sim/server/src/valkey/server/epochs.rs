@@ -1,12 +1,12 @@
-//! The epoch that redirects carry ([`Remedy::EpochRedirect`](crate::valkey::Remedy)): a count of
-//! changes of primary that nodes hand on to each other.
+//! Maintenance of the epoch in redirects ([`Remedy::EpochRedirect`](crate::valkey::Remedy)).
 //!
-//! A node counts on when it demotes itself and when it promotes itself, which an abort does too.
-//! Replication hands the count on in both directions: a replica takes the higher of its own and
-//! the one that comes with `+CONTINUE` or `+FULLRESYNC`, and a primary that of who asks it by
-//! `PSYNC`. So whoever is redirected by a demoted node to the new primary is told a number that
-//! the new primary knows of once they have met; a target that is not promoted yet has the one
-//! before, and what it says is recognized as old.
+//! A node increments its epoch when it demotes or promotes itself, including by an abort.
+//! Replication spreads it both ways: a replica takes the maximum of its own and the one in
+//! `+CONTINUE` or `+FULLRESYNC`, and a primary does the same with the one in `PSYNC`.
+//!
+//! A demoted node thus redirects with an epoch that the new primary also has after their handshake.
+//! A target that is not promoted yet still has the previous epoch, so clients recognise its
+//! redirects as stale.
 
 use super::{Server, Turn};
 use crate::valkey::address::Addr;
@@ -16,7 +16,7 @@ use crate::valkey::message::Reply;
 use crate::valkey::redirect::{Redirect, RedirectKind};
 
 impl Server {
-    /// The redirect to `to`.
+    /// Returns a `-REDIRECT` to `to`.
     #[inline]
     pub(super) fn redirect_to(&self, to: Addr, turn: &Turn<'_>) -> Reply {
         Reply::Redirect(Redirect {
@@ -25,7 +25,7 @@ impl Server {
         })
     }
 
-    /// What this node tells others.
+    /// Returns the epoch to send in redirects and in the PSYNC exchange.
     #[inline]
     pub(super) fn told_epoch(&self, turn: &Turn<'_>) -> Option<Epoch> {
         match turn.behaviour.redirect_epoch {
@@ -34,7 +34,7 @@ impl Server {
         }
     }
 
-    /// The node has changed its own role.
+    /// Increments the epoch after the node has changed its own role.
     pub(super) fn count_epoch(&mut self, turn: &Turn<'_>) {
         match turn.behaviour.redirect_epoch {
             RedirectEpoch::Absent => {}
@@ -42,7 +42,7 @@ impl Server {
         }
     }
 
-    /// Another node has reported its own.
+    /// Adopts another node's epoch if it is higher.
     pub(super) fn learn_epoch(&mut self, told: Option<Epoch>) {
         if let Some(told) = told {
             self.redirect_epoch = self.redirect_epoch.max(told);

@@ -1,4 +1,4 @@
-//! What commands do once every gate has let them pass.
+//! Execution of commands that have passed every gate.
 
 use super::client::Blocked;
 use super::keys::milliseconds;
@@ -39,7 +39,7 @@ impl Server {
                 let until = deadline(turn, timeout_ms);
                 return self.block(slot, Blocked::Stream { tag, key, until });
             }
-            // A process that has panicked says nothing more.
+            // There is no reply if the process panics.
             Command::ClientUnblock(id, why) => self.client_unblock(ConnSlot(id), why, turn),
             Command::Wait {
                 replicas,
@@ -125,7 +125,7 @@ impl Server {
         }
     }
 
-    /// `call`: a command that answers at once.
+    /// `call`: executes a command that does not block.
     pub(super) fn call(&mut self, slot: ConnSlot, command: Command, turn: &mut Turn<'_>) -> Reply {
         match command {
             Command::Get(key) => self.get(key, turn),
@@ -159,7 +159,7 @@ impl Server {
             }
             Command::Reset => self.reset_connection(slot),
             Command::BlPop { key, write, .. } => {
-                // Inside a transaction, or with something to pop, it does not block.
+                // BLPOP does not block inside a transaction or on a non-empty list.
                 if self.data.list_len(key) == 0 {
                     return Reply::Nil;
                 }
@@ -198,7 +198,7 @@ impl Server {
                 Reply::Error(unknown_capa(turn.behaviour.wording))
             }
             Command::ClientCapaBare => Reply::Error(ErrorKind::CapaArity),
-            // `clientCommand` (8.0.1, networking.c:4017) passes over names that it does not know.
+            // `clientCommand` (8.0.1, networking.c:4017) ignores unknown capabilities.
             Command::ClientCapaUnknown | Command::ReplConfVersion => Reply::Ok,
             Command::ClientCapa => {
                 self.clients[slot.0 as usize].capa = true;
@@ -284,7 +284,7 @@ impl Server {
             Command::ClusterCancelSlotMigrations => self.cancel_slot_migrations_command(turn),
             Command::ClusterBumpEpoch => self.cluster_bumpepoch_command(turn),
             Command::ClusterPeer(how, peer) => self.cluster_peer_command(how, peer, turn),
-            // Inside a transaction WAIT and XREAD do not block, and the others are answered above.
+            // WAIT and XREAD do not block inside a transaction. `execute` handles the other cases.
             Command::Wait { .. } => Reply::Int(self.acknowledged(self.offset)),
             Command::XReadBlock { .. } => Reply::Nil,
             Command::ClientUnblock(id, reason) => self
@@ -299,12 +299,12 @@ impl Server {
         }
     }
 
-    /// Whether it is a node of a cluster that does not know `CLUSTER SHARDS` (6.2).
+    /// Returns whether this is a cluster node without `CLUSTER SHARDS` (6.2).
     fn lacks_shards(&self, turn: &Turn<'_>) -> bool {
         self.cluster.is_some() && !turn.behaviour.redis.cluster_hostnames
     }
 
-    /// Executes a write and hands it on to the replicas. A key whose time is up is removed first.
+    /// Executes a write and propagates it to the replicas. An expired key is removed first.
     #[inline]
     pub(super) fn write(&mut self, slot: ConnSlot, op: ReplOp, turn: &mut Turn<'_>) -> Reply {
         if let Some(key) = op.key() {
@@ -360,8 +360,8 @@ impl Server {
         }
     }
 
-    /// `replicationFeedReplicas` (8.0.1, replication.c:525): a node that has a primary hands
-    /// nothing on but what comes from it. So a write that a writable replica accepts stays there.
+    /// `replicationFeedReplicas` (8.0.1, replication.c:525). A replica forwards only its primary's
+    /// stream, so a write that a writable replica accepts stays local.
     #[inline(always)]
     pub(super) fn propagate(&mut self, op: ReplOp) {
         if self.primary.is_none() {
@@ -391,7 +391,7 @@ impl Server {
         }
     }
 
-    /// The message that is published here next. Sixteen million of each node are told apart.
+    /// Returns the ID of the next message published here. IDs wrap after 2^24 messages per node.
     pub(super) fn next_message(&self) -> MessageId {
         MessageId(u32::from(self.node.0) << 24 | (self.published & 0xff_ffff))
     }
@@ -410,14 +410,14 @@ impl Server {
         self.spread(channel, message, turn)
     }
 
-    /// To the subscribers here, and to the replicas for theirs.
+    /// Delivers a message to the local subscribers and propagates it to the replicas.
     fn spread(&mut self, channel: u32, message: MessageId, turn: &mut Turn<'_>) -> Reply {
         let receivers = self.publish(channel, message, turn);
         self.propagate(ReplOp::Publish(channel, message));
         Reply::Int(receivers)
     }
 
-    /// Delivers to the subscribers of this node. Returns how many there are.
+    /// Delivers a message to the local subscribers, and returns their number.
     pub(super) fn publish(&mut self, channel: u32, message: MessageId, turn: &mut Turn<'_>) -> u32 {
         let mut receivers = 0;
         for slot in self
@@ -435,8 +435,8 @@ impl Server {
         receivers
     }
 
-    /// `execCommand`: runs what is queued. A pause that one of the commands sets does not hold
-    /// the ones behind it. `None` if it was the end of the process: 6.2 lets `SHUTDOWN` in.
+    /// `execCommand` runs the queued commands. A pause that one of them sets does not hold back the
+    /// rest. Returns `None` if the process exits, since 6.2 allows `SHUTDOWN` in a transaction.
     fn exec(&mut self, slot: ConnSlot, tag: Tag, turn: &mut Turn<'_>) -> Option<Reply> {
         let client = &mut self.clients[slot.0 as usize];
         if !client.in_multi {
@@ -464,7 +464,7 @@ impl Server {
         Some(Reply::Array(count as u16))
     }
 
-    /// Runs the pause table's verdict after a tick.
+    /// Expires pauses, and releases postponed clients if the pause table allows it.
     pub(super) fn update_paused_actions(&mut self, turn: &mut Turn<'_>) {
         if self.pause.is_empty() {
             return;
@@ -474,7 +474,7 @@ impl Server {
     }
 }
 
-/// What a server that has no `CLIENT CAPA` says.
+/// Returns the error of a server without `CLIENT CAPA`.
 const fn unknown_capa(wording: Wording) -> ErrorKind {
     match wording {
         Wording::V6_2 => ErrorKind::UnknownCapaOrArity,
@@ -482,7 +482,7 @@ const fn unknown_capa(wording: Wording) -> ErrorKind {
     }
 }
 
-/// When a command with a time-out in milliseconds gives up; zero is never.
+/// Returns the deadline of a blocking command. A timeout of zero means none.
 pub(super) fn deadline(turn: &Turn<'_>, timeout_ms: u32) -> rebound_engine::Time {
     match timeout_ms {
         0 => rebound_engine::Time::NEVER,
@@ -490,10 +490,11 @@ pub(super) fn deadline(turn: &Turn<'_>, timeout_ms: u32) -> rebound_engine::Time
     }
 }
 
-/// Bytes of an operation in the replication stream, as RESP with short keys and values: the
-/// recorded streams have 30 for `SET seed 3`, 37 for GETACK and 14 for PING. The hand-over's
-/// entries, which no server has, are counted as `REPLCONF HANDOVER` with a host of three letters
-/// and a port of four digits, and with `NO ONE`.
+/// Returns the size of an operation in the replication stream, in bytes of RESP with short keys and
+/// values. Recorded streams have 30 for `SET seed 3`, 37 for GETACK and 14 for PING.
+///
+/// No real server has the hand-over entries. They are sized as `REPLCONF HANDOVER` with a
+/// three-letter host and a four-digit port, or with `NO ONE`.
 pub(super) fn stream_bytes(op: ReplOp) -> u64 {
     match op {
         ReplOp::Ping => 14,
@@ -508,8 +509,7 @@ pub(super) fn stream_bytes(op: ReplOp) -> u64 {
         // `CLUSTER FAILOVER FORCE REPLICAID` with an id of forty digits.
         ReplOp::TakeOver(_) => 110,
         ReplOp::HandOverOff => 49,
-        // With ids of forty digits and slots of four. Of the keys, which follow one by one, only the
-        // end is counted.
+        // With IDs of forty digits and slots of four. For the keys only the end marker is counted.
         ReplOp::ImportBegins(_) => 190,
         ReplOp::Import(..) => 56,
         ReplOp::ImportEnds(_) => 120,

@@ -1,5 +1,5 @@
-//! `FAILOVER`: from `waiting-for-sync` over `failover-in-progress` to its end
-//! (8.0.1, replication.c:4739–4990; the same in 7.2.7 and 8.0.0-rc1).
+//! `FAILOVER`: from `waiting-for-sync` through `failover-in-progress` to its end (8.0.1,
+//! replication.c:4739–4990; the same in 7.2.7 and 8.0.0-rc1).
 
 use super::blocked::RoleChange;
 use super::handshake::ReplState;
@@ -14,7 +14,7 @@ use crate::valkey::note::FailoverEnd;
 use crate::valkey::pause::{Actions, Purpose};
 use rebound_engine::{Duration, Time};
 
-/// `failover_state` and what belongs to it.
+/// `failover_state` and its related fields.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Failover {
     pub(super) state: FailoverState,
@@ -24,17 +24,16 @@ pub(super) struct Failover {
     pub(super) force: bool,
     /// `target_replica_host` and `target_replica_port`
     pub(super) target: Option<Addr>,
-    /// Without `TO`: the replica that was the first to catch up, while a remedy still has
-    /// something to do with it before the failover proceeds.
+    /// Without `TO`: the first replica to catch up, while a remedy delays the hand-over to it.
     pub(super) chosen: Option<Addr>,
-    /// The replicas have been notified which of them is the target (target-holds).
+    /// The target has been announced to the replicas (target-holds).
     pub(super) told: bool,
-    /// `PSYNC … FAILOVER` has been sent, so that there may be another primary by now.
+    /// `PSYNC … FAILOVER` has been sent, so the target may already be a primary.
     pub(super) asked: bool,
 }
 
 impl Failover {
-    /// The replica that the failover is to, as far as it is known while the node waits.
+    /// Returns the target of the failover, if it is known yet.
     pub(super) fn candidate(&self) -> Option<Addr> {
         self.target.or(self.chosen)
     }
@@ -85,7 +84,7 @@ impl Server {
             told: false,
             asked: false,
         };
-        // Neither a time nor CLIENT UNPAUSE ends this pause, only `clearFailoverState`.
+        // Neither a timeout nor CLIENT UNPAUSE ends this pause, only `clearFailoverState`.
         let release = self.pause.pause(
             turn.now,
             Purpose::DuringFailover,
@@ -112,7 +111,7 @@ impl Server {
     }
 
     /// `updateFailoverStatus` (8.0.1, replication.c:4931), in every `beforeSleep` and at the head
-    /// of `replicationCron`. It does nothing in `failover-in-progress`, which has no time-out.
+    /// of `replicationCron`. It does nothing in `failover-in-progress`, which has no timeout.
     pub(super) fn update_failover_status(&mut self, turn: &mut Turn<'_>) {
         if self.failover.state == FailoverState::InProgress
             && turn.has(Defect::TimeoutInProgress)
@@ -123,8 +122,7 @@ impl Server {
         if self.failover.state != FailoverState::WaitForSync {
             return;
         }
-        // The time-out is looked at before the replica is: a replica that catches up in the same
-        // turn still loses.
+        // The timeout is checked first, so a replica that catches up in the same turn is too late.
         if self.failover.end.is_some_and(|end| end <= turn.now) {
             if self.failover.force {
                 self.proceed(turn);
@@ -140,7 +138,7 @@ impl Server {
         match self.find_replica(candidate) {
             Some(replica) if self.has_everything(replica, turn) => self.proceed(turn),
             Some(_) => {}
-            // One that was named may come back; one that was only chosen is not waited for.
+            // A target named by `TO` may reconnect. One that was only chosen is not waited for.
             None if self.failover.target.is_none() => {
                 self.failover.chosen = None;
                 self.close_link(turn);
@@ -149,13 +147,12 @@ impl Server {
         }
     }
 
-    /// Whether the failover can proceed with this replica.
     fn has_everything(&self, replica: &Replica, turn: &Turn<'_>) -> bool {
         replica.acked == self.offset || turn.has(Defect::OffsetUnchecked)
     }
 
-    /// Without `TO` the first replica that has caught up is the target. A replica that has to be
-    /// notified must acknowledge that first.
+    /// Without `TO`, the first replica to catch up becomes the target. Under target-holds it must
+    /// first acknowledge the announcement.
     fn choose(&mut self, turn: &mut Turn<'_>) {
         let first = self
             .replicas
@@ -171,16 +168,16 @@ impl Server {
         }
     }
 
-    /// The target has everything, or is forced: the node demotes itself, at once or when the
-    /// hand-over connection is ready ([`Demotion`]). In between it is a primary that waits, and
-    /// all that ends its waiting still can: TIMEOUT, ABORT, a target that falls behind or is lost.
+    /// Proceeds once the target has caught up or is forced. The node demotes itself at once, or
+    /// when the hand-over connection is ready ([`Demotion`]). Until then it is a waiting primary,
+    /// subject to TIMEOUT, ABORT, and a target that falls behind or disconnects.
     fn proceed(&mut self, turn: &mut Turn<'_>) {
         match turn.behaviour.demotion {
             Demotion::BeforeDialling => self.fail_over(turn),
             Demotion::WhenConnected => match self.link.repl_state {
                 ReplState::None => self.connect_with_primary(turn),
                 ReplState::Ready => self.fail_over(turn),
-                // A broken attempt is repeated by `replicationCron`.
+                // `replicationCron` retries a failed attempt.
                 ReplState::Connect
                 | ReplState::Connecting
                 | ReplState::ReceivePing
@@ -195,8 +192,8 @@ impl Server {
         }
     }
 
-    /// Entry to `failover-in-progress`: the state is set, then the node demotes itself and dials
-    /// the target at once (`replicationSetPrimary`), or asks over the connection that it has.
+    /// Enters `failover-in-progress`. The node demotes itself and connects to the target
+    /// (`replicationSetPrimary`), or sends PSYNC on the connection that it already has.
     fn fail_over(&mut self, turn: &mut Turn<'_>) {
         let target = self
             .failover
@@ -227,8 +224,8 @@ impl Server {
         }
     }
 
-    /// `abortFailover` (8.0.1, replication.c:4783): from `failover-in-progress` the node is a
-    /// primary again, with a new replication id.
+    /// `abortFailover` (8.0.1, replication.c:4783). In `failover-in-progress` the node becomes a
+    /// primary again, with a new replication ID.
     pub(super) fn abort_failover(&mut self, how: FailoverEnd, turn: &mut Turn<'_>) {
         match self.failover.state {
             FailoverState::NoFailover => {}
@@ -242,9 +239,9 @@ impl Server {
         self.clear_failover_state(how, turn);
     }
 
-    /// `clearFailoverState` (8.0.1, replication.c:4772): the state is reset, and the failover's
-    /// pause lifted, which releases postponed clients only if the pause table says so. Between
-    /// the two it deals with blocked clients, if the failover has succeeded (PR 848, PR 2329).
+    /// `clearFailoverState` (8.0.1, replication.c:4772) resets the state and lifts the failover's
+    /// pause. The pause table decides whether that releases postponed clients. After a success,
+    /// blocked clients are handled between the two steps (PR 848, PR 2329).
     pub(super) fn clear_failover_state(&mut self, how: FailoverEnd, turn: &mut Turn<'_>) {
         let target = self.failover.target;
         self.failover = Failover {
@@ -257,7 +254,7 @@ impl Server {
             FailoverEnd::Success => {
                 self.role_changed_for_blocked_clients(RoleChange::FailoverSucceeded, turn);
             }
-            // The node is the primary that it was: blocked clients wait on.
+            // The node is still a primary, so blocked clients stay blocked.
             FailoverEnd::Underway
             | FailoverEnd::Forced
             | FailoverEnd::Aborted

@@ -1,4 +1,4 @@
-//! The replica's side of replication: whom a node follows, and how it gets there
+//! The replica's side of replication: changes of primary, the handshake, and the incoming stream
 //! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
 
 use super::blocked::RoleChange;
@@ -14,7 +14,7 @@ use crate::valkey::replication::{Offset, ReplId, SnapshotId};
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
 
-/// `repl_state`, as far as the steps of the handshake can be distinguished from outside.
+/// `repl_state`, reduced to the handshake steps that are observable from outside.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum ReplState {
     /// No primary.
@@ -22,36 +22,35 @@ pub(super) enum ReplState {
     None,
     /// To be connected at the next `replicationCron`.
     Connect,
-    /// The connection is being made.
+    /// The connection is being established.
     Connecting,
     /// PING was sent.
     ReceivePing,
     /// AUTH and `REPLCONF listening-port` were sent.
     ReceiveAuth,
-    /// `REPLCONF listening-port` was sent. What follows is written at once, but is a segment of
-    /// its own, which Nagle's rule holds until the first is acknowledged, and the
-    /// acknowledgement comes with the reply.
+    /// `REPLCONF listening-port` was sent. Valkey writes the next commands at once, but Nagle's
+    /// algorithm holds their segment until the reply acknowledges the first.
     ReceiveAddress,
-    /// The rest of REPLCONF was sent; so many replies are missing.
+    /// The remaining REPLCONF commands were sent, and this many replies are outstanding.
     ReceiveCapa(u8),
-    /// All that comes before PSYNC is done, and the node is still a primary
+    /// The handshake is complete up to PSYNC, and the node is still a primary
     /// (demote-when-connected).
     Ready,
     /// PSYNC was sent.
     ReceivePsync,
-    /// A full resynchronization is in progress: the id and offset it will leave.
+    /// A full resync to this replication ID and offset is in progress.
     Transfer(ReplId, u64),
-    /// Its snapshot has come. Until it is loaded nobody reads the connection.
+    /// The snapshot has arrived. The connection is not read until it is loaded.
     Received {
-        /// The id that it will leave.
+        /// The snapshot's replication ID.
         replid: ReplId,
-        /// The offset that it will leave.
+        /// The snapshot's replication offset.
         offset: u64,
         snapshot: SnapshotId,
-        /// The connection is over, which nobody has noticed.
+        /// The connection has closed, which the node notices only after loading.
         over: bool,
     },
-    /// Connected.
+    /// The replication stream is flowing.
     Connected,
 }
 
@@ -62,16 +61,17 @@ pub(super) struct PrimaryLink {
     pub(super) repl_state: ReplState,
     /// `repl_transfer_lastio`, and the last interaction once connected.
     pub(super) last_io: Time,
-    /// `repl_down_since`: when the primary was lost; none if the node never had one.
+    /// `repl_down_since`, or `None` if the link has never been up.
     pub(super) down_since: Option<Time>,
-    /// The node was synchronized before the run, and has yet to say so: the first acknowledgement
-    /// belongs to the end of a synchronization (`readSyncBulkPayload`, 8.0.1, replication.c:2392).
-    /// After a partial one it comes with the next `replicationCron`.
+    /// The node synced before time zero and still owes the ACK that ends a full resync
+    /// (`readSyncBulkPayload`, 8.0.1, replication.c:2392). After a partial resync, the first ACK
+    /// would wait for the next `replicationCron`.
     pub(super) first_ack_due: bool,
 }
 
 impl PrimaryLink {
-    /// The process is gone; numbers go on, so that nothing old is taken for new.
+    /// Resets the link when the process ends. The link number survives, so that events of old
+    /// connections are recognised as stale.
     pub(super) fn forget(&mut self) {
         self.repl_state = ReplState::None;
         self.last_io = Time::ZERO;
@@ -95,12 +95,11 @@ impl PrimaryLink {
         }
     }
 
-    /// Whether there is a connection, made or being made.
+    /// Returns whether a connection is established or being established.
     fn is_dialled(&self) -> bool {
         !matches!(self.repl_state, ReplState::None | ReplState::Connect)
     }
 
-    /// Whether the handshake is in progress.
     pub(super) fn in_handshake(&self) -> bool {
         self.is_dialled() && self.state() == LinkState::Down
     }
@@ -126,11 +125,11 @@ impl Server {
         Reply::Ok
     }
 
-    /// `replicationSetPrimary` (8.0.1, replication.c:3754). The node's own replicas stay
-    /// connected, its replication id and offset stay as they are, nothing is unpaused.
+    /// `replicationSetPrimary` (8.0.1, replication.c:3754). The node keeps its replicas, its
+    /// replication ID, its offset and its pauses.
     ///
-    /// 8.0.1 throws blocked clients out before it sets the new address, 9.x after it; only who
-    /// is told the address can see that.
+    /// 8.0.1 disconnects blocked clients before it sets the new address, and 9.x afterwards. Only a
+    /// redirect could reveal the difference.
     pub(super) fn replication_set_primary(
         &mut self,
         primary: Addr,
@@ -146,7 +145,7 @@ impl Server {
         self.connect_with_primary(turn);
     }
 
-    /// The part of `replicationSetPrimary` that is not about connections.
+    /// The part of `replicationSetPrimary` that does not touch the link.
     pub(super) fn become_replica(
         &mut self,
         primary: Addr,
@@ -169,8 +168,8 @@ impl Server {
         self.trace_role(turn);
     }
 
-    /// `replicationUnsetPrimary` (8.0.1, replication.c:3810): a primary from this instant, with a
-    /// new replication id; its replicas are disconnected to learn of it.
+    /// `replicationUnsetPrimary` (8.0.1, replication.c:3810): the node becomes a primary with a new
+    /// replication ID, and disconnects its replicas so that they learn of it.
     pub(super) fn replication_unset_primary(&mut self, turn: &mut Turn<'_>) {
         self.primary = None;
         self.close_link(turn);
@@ -204,8 +203,8 @@ impl Server {
         self.link.repl_state = ReplState::None;
     }
 
-    /// `connectWithPrimary` (8.0.1, replication.c:3680). A primary dials only the target of its
-    /// failover (demote-when-connected).
+    /// `connectWithPrimary` (8.0.1, replication.c:3680). A primary connects only to the target of
+    /// its failover (demote-when-connected).
     pub(super) fn connect_with_primary(&mut self, turn: &mut Turn<'_>) {
         let Some(primary) = self.primary.or(self.failover.candidate()) else {
             return;
@@ -222,7 +221,7 @@ impl Server {
             .push(Effect::LinkSend(self.link.number, request));
     }
 
-    /// The connection is made: PING.
+    /// Starts the handshake with PING.
     pub(super) fn link_connected(&mut self, link: LinkNo, turn: &mut Turn<'_>) {
         if link != self.link.number || self.link.repl_state != ReplState::Connecting {
             return;
@@ -232,11 +231,11 @@ impl Server {
         self.send_primary(Command::Ping, turn);
     }
 
-    /// The connection could not be made.
+    /// Handles a failed connection attempt.
     ///
-    /// Under [`Promotion::Idempotent`] an old primary that has asked and got no answer asks
-    /// again, unless its connection is refused: then the process that it asked is gone, and its
-    /// promotion with it, which no file has.
+    /// Under [`Promotion::Idempotent`] an old primary retries an unanswered PSYNC, unless the
+    /// connection is refused. In that case the target's process has died, and its promotion is not
+    /// persisted.
     pub(super) fn link_failed(&mut self, link: LinkNo, why: ConnectFailure, turn: &mut Turn<'_>) {
         let asked_in_vain = link == self.link.number
             && self.link.repl_state == ReplState::Connecting
@@ -253,14 +252,15 @@ impl Server {
         }
     }
 
-    /// The connection failed or is over.
+    /// Handles the failure or closure of the link.
     ///
-    /// While PSYNC's reply is awaited this is PSYNC_TRY_LATER, which ends a failover (unless
-    /// promotions may be repeated); before, the handshake is tried again at the next
-    /// `replicationCron`; afterwards
-    /// `replicationHandlePrimaryDisconnection` (8.0.1, replication.c:3865) reconnects at once, as
-    /// does who reads a snapshot (`cancelReplicationHandshake(1)`), unless it is a thread, which
-    /// `replicationCron` asks.
+    /// - Before PSYNC, the next `replicationCron` retries the handshake.
+    /// - While waiting for the reply to PSYNC this is PSYNC_TRY_LATER, which aborts a failover
+    ///   unless promotions are idempotent.
+    /// - During a transfer the node reconnects at once (`cancelReplicationHandshake(1)`). A
+    ///   download thread is polled only by `replicationCron`.
+    /// - Once connected, `replicationHandlePrimaryDisconnection` (8.0.1, replication.c:3865)
+    ///   reconnects at once.
     pub(super) fn link_lost(&mut self, link: LinkNo, turn: &mut Turn<'_>) {
         if link != self.link.number || !self.link.is_dialled() {
             return;
@@ -301,7 +301,7 @@ impl Server {
             }
             ReplState::ReceivePsync => match turn.behaviour.promotion {
                 Promotion::Once => self.psync_failed(turn),
-                // Silence says nothing: asked again at the next `replicationCron`.
+                // The outcome is unknown, so the next `replicationCron` retries.
                 Promotion::Idempotent => {}
             },
             ReplState::Connected => {
@@ -313,9 +313,9 @@ impl Server {
         }
     }
 
-    /// What `freeClient` keeps of a primary that was connected: where a partial resynchronization
-    /// could go on from. It keeps nothing of one that is blocked, which it is while a pause holds
-    /// its stream: then `PSYNC ? -1` follows (7.2.7, networking.c:1586; 8.0.1, networking.c:1675).
+    /// Caches the replication ID and offset for a partial resync, as `freeClient` does. It caches
+    /// nothing for a primary client that is blocked by a pause, so `PSYNC ? -1` follows (7.2.7,
+    /// networking.c:1586; 8.0.1, networking.c:1675).
     fn cache_primary(&mut self, turn: &Turn<'_>) {
         let blocked = !self.held_stream.is_empty();
         let kept = !blocked && !turn.has(Defect::PlaceForgotten);
@@ -330,14 +330,14 @@ impl Server {
         self.link.repl_state = ReplState::Connect;
     }
 
-    /// PSYNC was refused or broke off. In a failover that is its end.
+    /// Handles a refused or interrupted PSYNC, which aborts a failover.
     fn psync_failed(&mut self, turn: &mut Turn<'_>) {
         if self.failover.state == FailoverState::InProgress {
             self.abort_failover(FailoverEnd::Rejected, turn);
         }
     }
 
-    /// Something came from the primary.
+    /// Handles a message from the primary.
     pub(super) fn link_message(&mut self, link: LinkNo, message: Message, turn: &mut Turn<'_>) {
         if link != self.link.number || !self.link.is_dialled() {
             return;
@@ -356,7 +356,7 @@ impl Server {
     fn handshake_reply(&mut self, reply: Reply, turn: &mut Turn<'_>) {
         match self.link.repl_state {
             ReplState::ReceivePing => {
-                // -NOAUTH and the like pass.
+                // -NOAUTH counts as a valid reply.
                 if matches!(reply, Reply::Error(error) if error != ErrorKind::NoAuth) {
                     self.retry_link(turn);
                     return;
@@ -397,7 +397,7 @@ impl Server {
                     return;
                 }
                 if self.primary.is_none() {
-                    // Looked at in this turn's `beforeSleep`.
+                    // `update_failover_status` continues in this turn's `beforeSleep`.
                     self.link.repl_state = ReplState::Ready;
                     return;
                 }
@@ -435,7 +435,7 @@ impl Server {
         );
     }
 
-    /// The reply to PSYNC, and what it means for a failover (8.0.1, replication.c:3564).
+    /// Handles the reply to PSYNC, which also decides a failover (8.0.1, replication.c:3564).
     fn psync_reply(&mut self, reply: Reply, turn: &mut Turn<'_>) {
         match reply {
             Reply::NewLine => {}
@@ -466,15 +466,15 @@ impl Server {
                 offset,
                 epoch,
             } => {
-                // Until the snapshot is loaded the node keeps its data, its replicas and what it
-                // could go on from: see `load_snapshot`.
+                // Since 7.0 the node keeps its data, replicas and cached primary until
+                // `load_snapshot`.
                 self.learn_epoch(epoch);
                 self.forget_history(turn);
                 self.link.repl_state = ReplState::Transfer(replid, offset.bytes());
                 self.trace_role(turn);
                 self.failover_succeeded(turn);
             }
-            // The snapshot is on its way.
+            // The snapshot follows.
             Reply::DualChannelSync => match turn.behaviour.dual_channel_reply {
                 DualChannelReply::Refuses if self.failover.state == FailoverState::InProgress => {
                     self.retry_link(turn);

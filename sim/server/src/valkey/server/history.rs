@@ -4,17 +4,18 @@
 use super::{Server, Turn};
 
 impl Server {
-    /// `replicationSetMaster` (6.2.14, replication.c:2617): the node's replicas are disconnected, so
-    /// that they synchronize with it again. In a failover its target is one of them.
+    /// 6.2 disconnects the node's replicas when it gets a primary, so that they resync
+    /// (`replicationSetMaster`, 6.2.14, replication.c:2617). In a failover that includes the
+    /// target. Since 7.0 they stay until the new data are loaded (PR 9323).
     pub(super) fn leave_replicas(&mut self, turn: &Turn<'_>) {
         if !turn.behaviour.redis.history_is_kept {
             self.disconnect_replicas();
         }
     }
 
-    /// A full resynchronization is announced: `slaveTryPartialResynchronization` and
-    /// `syncWithMaster` (6.2.14, replication.c) discard the cached primary and the backlog, so that
-    /// a transfer that breaks off has to begin anew.
+    /// 6.2 discards the cached primary and the backlog when a full resync is announced
+    /// (`slaveTryPartialResynchronization` and `syncWithMaster`, 6.2.14, replication.c). After an
+    /// interrupted transfer it therefore needs another full resync.
     pub(super) fn forget_history(&mut self, turn: &Turn<'_>) {
         if !turn.behaviour.redis.history_is_kept {
             self.cached = None;

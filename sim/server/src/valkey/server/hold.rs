@@ -1,17 +1,16 @@
-//! The target of a failover holds clients ([`Remedy::TargetHolds`](crate::valkey::Remedy)): how it
-//! learns of the failover, and when it releases them.
+//! The remedy [`target-holds`](crate::valkey::Remedy::TargetHolds): the target of a failover
+//! postpones clients that it would redirect.
 //!
-//! The old primary tells it by an entry of the replication stream. `PAUSE_ACTION_REPLICA`, which
-//! the failover's pause sets, does not stop that: Valkey asks for it before GETACK
-//! (`beforeSleep`, 8.0.1, server.c:1660) and PING (`replicationCron`, replication.c:4550), and
-//! `propagateNow` asserts that no *command* is propagated meanwhile; what the server itself writes
-//! by `replicationFeedReplicas` passes. It does no harm there either. What the pause is for is an
-//! offset that stands still until the target has reached it, and the entry moves it once, before
-//! the wait or at its end.
+//! The old primary announces the failover with an entry in the replication stream. The failover's
+//! `PAUSE_ACTION_REPLICA` does not prevent that. Valkey checks it before GETACK (`beforeSleep`,
+//! 8.0.1, server.c:1660) and PING (`replicationCron`, replication.c:4550), and `propagateNow`
+//! asserts that no *command* is propagated, but direct calls of `replicationFeedReplicas` pass.
 //!
-//! Like GETACK the entry is acknowledged at once, so that the wait for the replica ends within a
-//! round trip and not at its next acknowledgement, which is due once a second. That is a side
-//! effect that shortens every healthy failover.
+//! The entry is also harmless. The pause exists to freeze the offset until the target reaches it,
+//! and the entry advances it only once, before the wait or at its end.
+//!
+//! Like GETACK, the entry is acknowledged at once. As a side effect every healthy failover is
+//! shorter: it waits for one round trip rather than for the next once-a-second ACK.
 
 use super::{Server, Turn};
 use crate::valkey::address::{Addr, AddressBook};
@@ -20,7 +19,7 @@ use crate::valkey::message::FailoverState;
 use crate::valkey::pause::Release;
 use crate::valkey::replication::ReplOp;
 
-/// Whether a replica holds clients whom it would redirect.
+/// A replica's treatment of clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Hold {
     /// It redirects them.
@@ -30,7 +29,7 @@ pub(super) enum Hold {
 }
 
 impl Server {
-    /// Tells the replicas to which of them a failover is in progress.
+    /// Announces the target of the failover to the replicas.
     pub(super) fn tell_target(&mut self, target: Addr, turn: &Turn<'_>) {
         match turn.behaviour.failover_target {
             FailoverTarget::Redirects => {}
@@ -41,16 +40,16 @@ impl Server {
         }
     }
 
-    /// Tells them that it is off, if it ends before the node has demoted itself. Afterwards
-    /// nothing can be said: a demoted node's stream is over, and an abort breaks the connections.
+    /// Announces that the failover is cancelled, if the node is still a primary. A demoted node
+    /// cannot write to its stream, and an abort then disconnects the replicas anyway.
     pub(super) fn call_off(&mut self) {
         if self.failover.state == FailoverState::WaitForSync && self.failover.told {
             self.propagate(ReplOp::HandOverOff);
         }
     }
 
-    /// The primary announces a failover. Only the one that it names holds; all others go on as
-    /// before, and so does a node that does not know the entry.
+    /// Handles the primary's announcement. Only the named target holds clients, and only if it has
+    /// the remedy.
     pub(super) fn told_of_failover(&mut self, target: Addr, turn: &mut Turn<'_>) {
         if target == AddressBook::of(self.node) {
             match turn.behaviour.failover_target {
@@ -65,8 +64,8 @@ impl Server {
         }
     }
 
-    /// Lets go of whom the node holds: their commands run again from the top, and meet what the
-    /// node is now.
+    /// Releases the held clients. Their commands pass all gates again, under the node's current
+    /// role.
     pub(super) fn stop_holding(&mut self, turn: &mut Turn<'_>) {
         match std::mem::replace(&mut self.hold, Hold::Nothing) {
             Hold::Nothing => {}

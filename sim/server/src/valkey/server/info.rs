@@ -1,4 +1,4 @@
-//! What a server says in `INFO` (8.0.1, server.c `genValkeyInfoString`).
+//! Replies to `INFO` and `ROLE` (8.0.1, `genValkeyInfoString` in server.c).
 
 use super::handshake::ReplState;
 use super::{Server, Turn};
@@ -7,19 +7,19 @@ use crate::valkey::message::{Belief, LinkState, Reply};
 use crate::valkey::particulars::{NodeSet, Particulars};
 use rebound_engine::Calm;
 
-/// `run_id`. Real ones are 40 random digits; these begin at random, and each of a node's processes
-/// has the next one. Nobody asks a node of a cluster for its own, so nothing is drawn there.
+/// `run_id`. Real ones are 40 random hex digits. Here the upper half is random and the lower half
+/// counts the node's processes. Nothing reads a cluster node's, so those draw no random number.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct RunId(u32);
 
-/// What a node says of its replication, in full: real clients read more of it than the model's.
+/// A node's full replication state, for real clients, which read more of it than simulated ones.
 #[derive(Clone, Debug)]
 pub struct ReplicationSurvey {
     /// `run_id`
     pub run_id: u32,
-    /// Role, failover state, link.
+    /// The role, failover state and link state.
     pub belief: Belief,
-    /// The link as `ROLE` names it.
+    /// The link state as `ROLE` spells it.
     pub link: &'static str,
     /// `master_link_down_since_seconds`
     pub link_down_seconds: i16,
@@ -27,7 +27,7 @@ pub struct ReplicationSurvey {
     pub loading: bool,
     /// `connected_clients`
     pub clients: usize,
-    /// Who replicates it.
+    /// The connected replicas.
     pub replicas: Vec<ReplicaSurvey>,
 }
 
@@ -36,16 +36,16 @@ pub struct ReplicationSurvey {
 pub struct ReplicaSurvey {
     /// The address that it announced.
     pub address: Addr,
-    /// Whether it has its snapshot.
+    /// The replica has been sent its snapshot, or resynced partially.
     pub online: bool,
-    /// What it has acknowledged.
+    /// The acknowledged replication offset.
     pub offset: u64,
-    /// How many seconds ago.
+    /// The seconds since the last acknowledgement.
     pub lag: u64,
 }
 
 impl Server {
-    /// A process begins.
+    /// Generates the `run_id` of a new process.
     pub(super) fn new_run_id(&mut self, turn: &mut Turn<'_>) {
         if self.cluster.is_none() {
             let own = Calm::Always(u64::from(self.node.0));
@@ -99,7 +99,7 @@ impl Server {
         }
     }
 
-    /// The reply to `INFO`, and to `ROLE`, which says less.
+    /// Returns the reply to `INFO`. It also serves for `ROLE`, which reports a subset.
     pub(super) fn info(&self, turn: &mut Turn<'_>) -> Reply {
         let mut replicas = NodeSet::default();
         for replica in &self.replicas {

@@ -1,14 +1,15 @@
-//! Who is to hear of what: subscribers by channel, and who watches a key. Thousands may, so it is
-//! kept by thing and by client.
+//! A many-to-many index between clients and topics (channels or keys).
+//!
+//! There can be thousands of entries, so lookups are logarithmic in both directions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ConnSlot;
 
-/// Clients and what each of them is interested in, by the number of the thing.
+/// The clients registered for each topic.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Interests {
-    /// By thing, in the order in which they came.
+    /// Ordered by topic, then by time of registration.
     things: BTreeMap<(u32, u64), ConnSlot>,
     clients: BTreeSet<(ConnSlot, u32, u64)>,
     next: u64,
@@ -21,7 +22,7 @@ impl Interests {
         self.next = 0;
     }
 
-    /// A client is interested in a thing from now on; false if it was already.
+    /// Registers a client for `topic`. Returns `false` if it already was registered.
     pub(crate) fn add(&mut self, slot: ConnSlot, thing: u32) -> bool {
         let known = (slot, thing, 0)..=(slot, thing, u64::MAX);
         if self.clients.range(known).next().is_some() {
@@ -33,7 +34,7 @@ impl Interests {
         true
     }
 
-    /// A client is interested in nothing any more.
+    /// Removes a client from all topics.
     pub(crate) fn forget(&mut self, slot: ConnSlot) {
         while let Some(&(of, thing, came)) = self.clients.range((slot, 0, 0)..).next()
             && of == slot
@@ -48,13 +49,13 @@ impl Interests {
         self.things.is_empty()
     }
 
-    /// Who is interested in a thing, the first that came first.
+    /// Returns the clients of `topic` in registration order.
     pub(crate) fn of(&self, thing: u32) -> impl Iterator<Item = ConnSlot> {
         let there = self.things.range((thing, 0)..=(thing, u64::MAX));
         there.map(|(_, slot)| *slot)
     }
 
-    /// Who is interested in anything; some of them more than once.
+    /// Returns all clients, once for each of their topics.
     pub(super) fn all(&self) -> impl Iterator<Item = ConnSlot> {
         self.things.values().copied()
     }

@@ -1,5 +1,5 @@
-//! What goes into a server and what comes out: it does no I/O, reads no clock and holds no random
-//! generator.
+//! A server's inputs, effects and per-turn context. A server does no I/O, reads no clock and owns
+//! no random generator.
 
 use super::{BusInput, Module, Packets, Snapshots, Way};
 use crate::valkey::address::{Addr, AddressBook, NodeId};
@@ -13,71 +13,71 @@ use crate::valkey::topology::Topologies;
 use rebound_engine::{Calm, Time};
 use rebound_net::{Closing, ConnectFailure};
 
-/// One of a server's accepted connections, by the server's own numbering.
+/// The server's index of an accepted connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnSlot(pub u32);
 
 impl ConnSlot {
-    /// The operator's, on the server's own machine: always there.
+    /// The operator's connection. It is local to the server's host and always open.
     pub const OPERATOR: ConnSlot = ConnSlot(0);
 }
 
-/// One of the connections that a server has opened to a primary, counted from its start.
+/// The sequence number of an outgoing connection to a primary or a migration target.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LinkNo(pub u32);
 
-/// What reaches a server.
+/// An input to a server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Input {
     /// A request on an accepted connection.
     Request(ConnSlot, Request),
-    /// An accepted connection is over.
+    /// An accepted connection closed.
     Closed(ConnSlot, Closing),
-    /// The connection to the primary is made.
+    /// An outgoing connection was established.
     LinkConnected(LinkNo),
-    /// It could not be made.
+    /// An outgoing connection could not be established.
     LinkFailed(LinkNo, ConnectFailure),
-    /// Something came from the primary.
+    /// A message on an outgoing connection.
     LinkMessage(LinkNo, Message),
-    /// It is over.
+    /// An outgoing connection closed.
     LinkClosed(LinkNo),
-    /// Something happened on the connections of the cluster bus with another node.
+    /// An event on the cluster bus connections with another node.
     Bus(NodeId, BusInput),
 }
 
-/// What a server wants done, all of it at the end of its turn.
+/// An action that a server asks its driver to perform at the end of the turn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Effect {
     /// Send on an accepted connection.
     Send(ConnSlot, Message),
-    /// Close an accepted connection, after what was sent.
+    /// Close an accepted connection, after its pending output.
     Close(ConnSlot),
-    /// Open a connection to a primary.
+    /// Open a connection to a primary or a migration target.
     Dial(LinkNo, Addr),
-    /// Send on it.
+    /// Send on an outgoing connection.
     LinkSend(LinkNo, Message),
-    /// Close it.
+    /// Close an outgoing connection.
     LinkClose(LinkNo),
     /// Open a connection on the cluster bus to another node.
     BusDial(NodeId),
     /// Send on a connection of the cluster bus.
     BusSend(NodeId, Way, BusMessage),
-    /// Close it.
+    /// Close a connection of the cluster bus.
     BusClose(NodeId, Way),
-    /// Note this down.
+    /// Record a trace event.
     Note(Note),
-    /// The process ends here (`serverPanic`).
+    /// The process crashes (`serverPanic`).
     Panic,
-    /// The process ends in order, after what was sent (`exit`).
+    /// The process exits cleanly, after its pending output (`exit`).
     Exit,
 }
 
-/// Chance, as far as a node of a cluster leaves something to it.
+/// The source of a server's random choices.
 pub trait Chance {
-    /// One of `n`, counted from zero, for what `topic` says; `calm` is the answer that makes the
-    /// least trouble.
+    /// Returns a number in `0..n`. `topic` names the choice in schedules, and `calm` selects its
+    /// default value.
     fn below(&mut self, topic: &'static str, n: u64, calm: Calm) -> u64;
 }
 

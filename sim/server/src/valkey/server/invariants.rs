@@ -1,5 +1,7 @@
-//! What holds of every server between its turns, in release builds too. A broken one is a defect
-//! of the model, and ends the program instead of making up findings.
+//! Invariants that hold between a server's turns.
+//!
+//! They are checked in release builds too. A violation is a bug in the model, so it panics rather
+//! than producing a false finding.
 
 use super::Server;
 use super::handshake::ReplState;
@@ -7,7 +9,7 @@ use crate::valkey::message::FailoverState;
 use crate::valkey::replication::ReplId;
 use rebound_engine::Time;
 
-/// What a turn may not run back from: the offset, within a replication history.
+/// A replication ID and offset. A turn must not decrease the offset under the same ID.
 #[derive(Copy, Clone)]
 pub(super) struct History {
     replid: ReplId,
@@ -23,14 +25,11 @@ impl Server {
         }
     }
 
-    /// The state at the end of a turn that began with `before`.
-    ///
-    /// # Panics
-    /// If something that always holds does not.
+    /// Checks the invariants at the end of a turn that started at `before`.
     #[inline(always)]
     pub(super) fn assert_invariants(&self, before: History, now: Time) {
-        // A snapshot can be older than what it replaces, under the same id: that of a replica that is
-        // behind, whose replica the node is now.
+        // A full resync can lower the offset under the same ID, if the snapshot comes from a
+        // replica that lags behind this node.
         if self.replid == before.replid && !self.backlog.starts_at(self.offset) {
             assert!(
                 self.offset >= before.offset,
@@ -66,10 +65,9 @@ impl Server {
         );
     }
 
-    /// What holds of a primary.
     #[inline]
     fn assert_primary(&self) {
-        // With demote-when-connected, a primary shakes hands with the target of its failover.
+        // With demote-when-connected, a primary does the handshake with the target of its failover.
         let hands_over = self.failover.state != FailoverState::NoFailover;
         assert!(
             hands_over || self.link.repl_state == ReplState::None,

@@ -1,4 +1,4 @@
-//! What the data looks like to commands: expiry, `WATCH`, and commands about what there is.
+//! Key access for commands: expiry, `WATCH`, and read commands.
 
 use super::{ConnSlot, Server, Turn};
 use crate::valkey::data::{Data, Value};
@@ -8,23 +8,24 @@ use crate::valkey::message::{Encoding, Reply, WriteId};
 use crate::valkey::replication::ReplOp;
 use rebound_engine::Time;
 
-/// The present in milliseconds, as deadlines of keys are kept; past 49 days nothing expires.
+/// Converts a time to the milliseconds in which expiry times are stored. Saturates after 49 days.
 pub(super) fn milliseconds(now: Time) -> u32 {
     u32::try_from(now.0 / 1_000_000).unwrap_or(u32::MAX)
 }
 
 impl Server {
-    /// The node's data.
+    /// Returns the node's dataset.
     pub fn data(&self) -> &Data {
         &self.data
     }
 
-    /// Each time that its data were replaced by others that lack some of its writes.
+    /// Returns the writes that the node has dropped, with one entry for each replacement of its
+    /// data.
     pub fn dropped(&self) -> &[Dropped] {
         self.dropped.all()
     }
 
-    /// `delGenericCommand`: what was not there is no change, and replicas hear nothing.
+    /// `delGenericCommand`: deleting an absent key is not a change, and is not replicated.
     pub(super) fn del(
         &mut self,
         slot: ConnSlot,
@@ -38,9 +39,9 @@ impl Server {
         self.write(slot, ReplOp::Del(key, write), turn)
     }
 
-    /// `expireIfNeeded` (8.0.1, db.c): a primary removes a key whose time is up when it meets it,
-    /// and tells its replicas; not while a pause lasts (`PAUSE_ACTION_EXPIRE`, which every pause
-    /// has). A replica waits for its primary to delete it.
+    /// `expireIfNeeded` (8.0.1, db.c): a primary deletes an expired key on access and propagates
+    /// the deletion. Every pause suspends this (`PAUSE_ACTION_EXPIRE`). A replica waits for its
+    /// primary's deletion.
     #[inline]
     pub(super) fn expire_if_needed(&mut self, key: u32, turn: &mut Turn<'_>) {
         if self.data.is_expired(key, milliseconds(turn.now)) {
@@ -60,8 +61,8 @@ impl Server {
         self.propagate(op);
     }
 
-    /// `activeExpireCycle` (8.0.1, expire.c), in each `serverCron`: all that are due, where
-    /// Valkey takes samples.
+    /// `activeExpireCycle` (8.0.1, expire.c), in each `serverCron`. Valkey samples keys; the model
+    /// deletes all expired ones.
     pub(super) fn active_expire(&mut self, turn: &mut Turn<'_>) {
         if self.primary.is_some() || !self.pause.is_empty() {
             return;
@@ -71,8 +72,7 @@ impl Server {
         }
     }
 
-    /// The value of a key to a command (`lookupKey`): one whose time is up reads as absent,
-    /// whether it has been removed or not.
+    /// `lookupKey`: an expired key reads as absent, even if it cannot be deleted yet.
     #[inline]
     pub(super) fn read(&mut self, key: u32, turn: &mut Turn<'_>) -> Value {
         if self.data.is_expired(key, milliseconds(turn.now)) {
@@ -93,7 +93,7 @@ impl Server {
         }
     }
 
-    /// `MGET` of a key and this many after it.
+    /// `MGET` of `key` and the `more` keys after it.
     pub(super) fn mget(&mut self, key: u32, more: u8, turn: &mut Turn<'_>) -> Reply {
         let keys = key..=key.saturating_add(u32::from(more));
         for key in keys.clone() {
@@ -111,7 +111,7 @@ impl Server {
         Reply::Elements(turn.elements.keep(values))
     }
 
-    /// `XREAD STREAMS key 0`: the stream with its entries, or nothing.
+    /// `XREAD STREAMS key 0`
     pub(super) fn xread(&mut self, key: u32, turn: &mut Turn<'_>) -> Reply {
         match self.read(key, turn) {
             Value::Absent => Reply::Nil,
@@ -122,8 +122,8 @@ impl Server {
         }
     }
 
-    /// `PFCOUNT`: nothing makes a key of its kind, and a string that is not one is told from other
-    /// types (`isHLLObjectOrReply`, hyperloglog.c).
+    /// `PFCOUNT`. No modelled command creates a HyperLogLog. A string gets a different error than
+    /// other types (`isHLLObjectOrReply`, hyperloglog.c).
     pub(super) fn pfcount(&mut self, key: u32, turn: &mut Turn<'_>) -> Reply {
         match self.read(key, turn) {
             Value::Absent => Reply::Int(0),
@@ -142,7 +142,7 @@ impl Server {
         }
     }
 
-    /// `KEYS *`: keys whose time is up are passed over, which `DBSIZE` does not do.
+    /// Returns the number of keys that `KEYS *` lists. Unlike `DBSIZE`, it skips expired keys.
     pub(super) fn keys_there(&self, turn: &Turn<'_>) -> u16 {
         let now = milliseconds(turn.now);
         let there = |key: &u32| !self.data.is_expired(*key, now);
@@ -153,7 +153,7 @@ impl Server {
     pub(super) fn watch(&mut self, slot: ConnSlot, key: u32) -> Reply {
         let client = &mut self.clients[slot.0 as usize];
         if client.in_multi {
-            // Up to 7.2; later versions reject it before.
+            // Reachable up to 7.2. Later versions reject this at the `NoMulti` gate.
             return Reply::Error(ErrorKind::WatchInsideMulti);
         }
         client.watches = true;
@@ -176,7 +176,7 @@ impl Server {
         self.unwatch(slot);
     }
 
-    /// `touchWatchedKey`: a transaction of a client that watches what has changed will not run.
+    /// `touchWatchedKey`: fails the transactions of clients that watch a key which `op` changes.
     #[inline]
     pub(super) fn touch_watched(&mut self, op: ReplOp) {
         if !self.watched.is_empty() {
@@ -189,22 +189,22 @@ impl Server {
         if matches!(op, ReplOp::FlushAll(_)) {
             return self.touch_all_watched();
         }
-        // Who is marked need not watch anything any more, and costs the next write nothing.
+        // A dirty client needs no further watching, and removing it keeps later writes cheap.
         while let Some(by) = op.key().and_then(|key| self.watched.of(key).next()) {
             self.clients[by.0 as usize].dirty_cas = true;
             self.watched.forget(by);
         }
     }
 
-    /// The data is replaced by a snapshot (`touchAllWatchedKeysInDb`).
+    /// `touchAllWatchedKeysInDb`, for when the dataset is flushed or replaced.
     pub(super) fn touch_all_watched(&mut self) {
         for by in self.watched.all() {
             self.clients[by.0 as usize].dirty_cas = true;
         }
     }
 
-    /// `RESET` (8.0.1, networking.c:1583 `clearClientConnectionState`): what was said on the
-    /// connection is forgotten, but not `CLIENT CAPA`.
+    /// `RESET` (8.0.1, networking.c:1583 `clearClientConnectionState`) clears the connection's
+    /// state, except for `CLIENT CAPA`.
     pub(super) fn reset_connection(&mut self, slot: ConnSlot) -> Reply {
         self.discard_transaction(slot);
         let client = &mut self.clients[slot.0 as usize];

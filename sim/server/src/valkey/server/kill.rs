@@ -18,13 +18,12 @@ impl Client {
 }
 
 impl Server {
-    /// `CLIENT KILL TYPE` (8.0.1, networking.c `clientKillCommand`): frees every connection of a
-    /// kind but the one that says it. A command that was postponed or blocked on one of them
-    /// never runs, not even if the same transaction goes on to `CLIENT UNPAUSE`. Returns how many
-    /// there were.
+    /// `CLIENT KILL TYPE` (8.0.1, networking.c `clientKillCommand`) closes every connection of a
+    /// type, except the caller's and the operator's, and returns their number. Their postponed or
+    /// blocked commands never run, even if the same transaction continues with `CLIENT UNPAUSE`.
     ///
-    /// What this turn has already answered still leaves, since output leaves at its end;
-    /// `freeClient` drops what has not been written. The operator's connection is always there.
+    /// Replies from earlier in this turn are still sent, whereas `freeClient` drops unwritten
+    /// output.
     pub(super) fn client_kill(&mut self, me: ConnSlot, kind: ClientType) -> u32 {
         let mut killed = 0;
         for index in 0..self.clients.len() as u32 {

@@ -1,9 +1,9 @@
-//! Loading (`server.loading`): the time in which a server is there and its data are not.
+//! The loading phase (`server.loading`), in which a server runs without its data.
 //!
-//! The event loop stands still. Valkey only looks for what can be read after each 2 MB
-//! (`processEventsWhileBlocked`, 8.0.1, networking.c:4598), and answers `-LOADING`: there is no
-//! `serverCron`, and of `beforeSleep` only what writes replies and frees connections
-//! (8.0.1, server.c:1595).
+//! The event loop is blocked. Valkey reads from connections after every 2 MB
+//! (`processEventsWhileBlocked`, 8.0.1, networking.c:4598) and replies `-LOADING`. `serverCron`
+//! does not run, and `beforeSleep` only writes replies and frees connections (8.0.1,
+//! server.c:1595).
 
 use super::handshake::ReplState;
 use super::{Effect, Server, Turn};
@@ -12,12 +12,12 @@ use crate::valkey::error::ErrorKind;
 use crate::valkey::note::{LoadedFrom, Note, ProcessEvent};
 use rebound_engine::{Duration, Time};
 
-/// How long a server loads before it looks for events: it does so after each 2 MB
-/// (`loading-process-events-interval-bytes`, 8.0.1, `rdbLoadProgressCallback`). Small keys take a
-/// second for some 10 to 40 MB.
+/// The time to load the 2 MB after which a server polls for events
+/// (`loading-process-events-interval-bytes`, 8.0.1, `rdbLoadProgressCallback`). Small keys load at
+/// 10 to 40 MB a second.
 const LOADED_BETWEEN_EVENTS: Duration = Duration::millis(50);
 
-/// Data are being loaded.
+/// A load in progress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Loading {
     since: Time,
@@ -26,8 +26,8 @@ pub(super) struct Loading {
 }
 
 impl Server {
-    /// The server begins to load its data. One that loads little does nothing else meanwhile: who
-    /// asks it something waits, and nobody hears `-LOADING`.
+    /// Starts loading. A short load never polls for events, so clients wait and none sees
+    /// `-LOADING`.
     pub(super) fn start_loading(&mut self, from: LoadedFrom, takes: Duration, turn: &mut Turn<'_>) {
         if takes < LOADED_BETWEEN_EVENTS {
             self.stalled = takes;
@@ -45,19 +45,19 @@ impl Server {
         turn.effects.push(Effect::Note(Note::Process(loads)));
     }
 
-    /// Whether the server loads what it had on disk. Until it has, a node of a cluster accepts no
-    /// connection on the bus (`clusterAcceptHandler`, 8.0.1, cluster_legacy.c:1403): the kernel
-    /// does, and what comes on them waits.
+    /// Returns whether the server is loading at startup. Meanwhile a cluster node accepts no bus
+    /// connections (`clusterAcceptHandler`, 8.0.1, cluster_legacy.c:1403). The kernel completes
+    /// them, and their data wait.
     pub(super) fn loads_from_disk(&self) -> bool {
         (self.loading).is_some_and(|loading| loading.from == LoadedFrom::Disk)
     }
 
-    /// Loaded. From its primary: the link is up, and the first acknowledgement starts the stream.
-    /// If the connection has ended meanwhile, the replica notices it now, and can go on from what it
-    /// has loaded.
+    /// Ends loading. After a full resync the link is up, and the first ACK starts the stream. If
+    /// the connection closed meanwhile, the replica notices now and can resync partially from the
+    /// loaded offset.
     pub(super) fn finish_loading(&mut self, turn: &mut Turn<'_>) {
         if let Some(loading) = self.loading.take() {
-            // `whileBlockedCron` (8.0.1, server.c:1519) counts the ticks that are left out.
+            // `whileBlockedCron` (8.0.1, server.c:1519) counts the skipped ticks.
             let period = 1_000_000_000 / u64::from(turn.config.hz);
             self.cron_loops += turn.now.since(loading.since).0.div_ceil(period);
         }
@@ -77,7 +77,7 @@ impl Server {
     }
 }
 
-/// What a server that loads its data answers.
+/// Returns the version's `-LOADING` error.
 pub(super) fn loading_error(wording: Wording) -> ErrorKind {
     match wording {
         Wording::V6_2 | Wording::V7_2 => ErrorKind::LoadingRedis,

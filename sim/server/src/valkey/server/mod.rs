@@ -1,8 +1,7 @@
-//! A server: one event-loop turn at a time, inputs in, effects out.
+//! The server state machine: one event-loop turn at a time, with inputs in and effects out.
 //!
-//! A turn is what Valkey's single thread does between two sleeps: it handles what is readable,
-//! then timers that are due, then `beforeSleep` in its order. Each part lives in the module
-//! named after what Valkey calls it.
+//! A turn is the work of Valkey's main thread between two sleeps: readable connections, then due
+//! timers, then `beforeSleep`. The submodules follow Valkey's source files and functions.
 
 mod alike;
 mod blocked;
@@ -81,12 +80,12 @@ const REQUESTS_AHEAD: usize = 8;
 #[derive(Clone, Debug, Hash)]
 pub struct Server {
     node: NodeId,
-    /// What it knows of the cluster; none for a standalone server.
+    /// The cluster state, or `None` for a standalone server.
     cluster: Option<Box<Cluster>>,
     /// `primary_host` and `primary_port`; none for a primary.
     primary: Option<Addr>,
     link: PrimaryLink,
-    /// `cached_primary`: what a partial resynchronization could go on from.
+    /// `cached_primary`: the replication ID and offset for a partial resync.
     cached: Option<(ReplId, u64)>,
     replid: ReplId,
     replid2: Option<ReplId>,
@@ -96,12 +95,12 @@ pub struct Server {
     backlog: Backlog,
     replicas: Vec<Replica>,
     failover: failover::Failover,
-    /// What the primary has announced about a failover to this node.
+    /// The effect of a failover that the primary has announced to this node (target-holds).
     hold: Hold,
-    /// The replication id under which `PSYNC … FAILOVER` has promoted this node, as long as it
-    /// has been a primary since.
+    /// The replication ID in the `PSYNC … FAILOVER` that promoted this node, while it stays a
+    /// primary.
     promoted_from: Option<ReplId>,
-    /// What its redirects carry (epoch-redirect).
+    /// The epoch that redirects carry (epoch-redirect).
     redirect_epoch: Epoch,
     pause: PauseTable,
     clients: Vec<Client>,
@@ -114,21 +113,20 @@ pub struct Server {
     blocked: BlockedLine,
     /// Subscribers, by channel.
     subscribers: Interests,
-    /// Who has said `WATCH`, by key.
+    /// Clients in `WATCH`, by key.
     watched: Interests,
-    /// Who is blocked in a module's command, by each of its keys.
+    /// Clients blocked in a module command, by each of its keys.
     awaited: Interests,
-    /// Lists and streams that have grown while somebody may wait for them (`ready_keys`).
+    /// `ready_keys`: lists and streams that have grown while clients may be waiting for them.
     ready_keys: Vec<u32>,
     data: Data,
     disk: Disk,
-    /// Its data are being loaded.
     loading: Option<Loading>,
-    /// It is to end, and waits for its replicas.
+    /// A `SHUTDOWN` that is waiting for replicas.
     shutdown: Option<ShuttingDown>,
-    /// What comes on the cluster bus while nobody accepts its connections.
+    /// Cluster bus input that waits until the server has loaded its data.
     unaccepted: VecDeque<Input>,
-    /// Stream that a pause of this node holds back, in order.
+    /// Replication stream entries that a pause of this node holds back, in order.
     held_stream: VecDeque<super::replication::StreamEntry>,
     /// `get_ack_from_replicas`
     getack_wanted: bool,
@@ -138,27 +136,25 @@ pub struct Server {
     replication_cron_loops: u64,
     next_cron: Time,
     clock: Clock,
-    /// Whose turn it is in `clientsCron`.
+    /// The next client that `clientsCron` visits.
     clients_cron_place: usize,
     inbox: Vec<Input>,
-    /// Slots closed in this turn, free at its end.
+    /// Connections to close and free at the end of this turn.
     closing: Vec<ConnSlot>,
-    /// Commands that this turn has handled.
+    /// The number of commands handled in this turn, which determines its duration.
     handled: u32,
-    /// What this turn takes in addition.
+    /// Extra time that this turn takes, for a short load.
     stalled: Duration,
-    /// `run_id`: random, and another one for each of the node's processes.
     run_id: RunId,
-    /// Replication ids that this node has made.
+    /// The number of replication IDs that this node has generated.
     replids_made: u32,
-    /// Messages that it has taken from publishers in the run.
+    /// The number of messages published on this node in the run.
     published: u32,
-    /// What it had and has no more.
     dropped: DroppedWrites,
 }
 
 impl Server {
-    /// A server that has not been started.
+    /// Creates a standalone server that has not been started.
     pub fn new(node: NodeId) -> Server {
         Server {
             node,
@@ -209,7 +205,7 @@ impl Server {
         }
     }
 
-    /// A node of a cluster that has not been started.
+    /// Creates a cluster node that has not been started.
     pub fn in_cluster(node: NodeId, spec: Arc<ClusterSpec>) -> Server {
         let mut server = Server::new(node);
         if spec.slots_move {
@@ -220,14 +216,14 @@ impl Server {
         server
     }
 
-    /// Puts something in the server's way, to be handled in its next turn.
+    /// Queues an input for the next turn.
     #[inline(always)]
     pub fn deliver(&mut self, input: Input) {
         self.inbox.push(input);
     }
 
-    /// Makes room for a connection that the kernel has completed. `None` if `maxclients` is
-    /// reached: the connection is to be closed.
+    /// Accepts a connection that the kernel has completed. Returns `None` at `maxclients`, in which
+    /// case the caller must close it.
     pub fn accept(&mut self, peer: HostId, config: &Config) -> Option<ConnSlot> {
         let open = self.clients.len() - self.free.len();
         (open <= config.maxclients as usize).then(|| self.open_slot(peer))
@@ -244,24 +240,26 @@ impl Server {
         ConnSlot((self.clients.len() - 1) as u32)
     }
 
-    /// Prefetches what it knows of a connection.
+    /// Prefetches a connection's state into the CPU cache.
     #[inline(always)]
     pub fn prefetch(&self, slot: ConnSlot) {
         prefetch::element(&self.clients, slot.0 as usize);
     }
 
-    /// Whether something is waiting to be handled.
+    /// Returns whether any input is queued.
     #[inline]
     pub fn has_input(&self) -> bool {
         !self.inbox.is_empty()
     }
 
-    /// How much is waiting: for memory budgets.
+    /// Returns the number of queued inputs, postponed commands and backlog entries, for memory
+    /// budgets.
     pub fn waiting(&self) -> usize {
         self.inbox.len() + self.postponed.len() + self.backlog.len()
     }
 
-    /// Bytes that it takes: the keys, in memory and on disk, the stream, and what waits.
+    /// Returns the memory in use, in bytes: the data in memory and on disk, the stream and the
+    /// queues.
     pub fn memory(&self) -> u64 {
         let waiting = self.postponed.len() + self.unblocked.len() + self.blocked.len();
         let stream = self.backlog.len() + self.held_stream.len();
@@ -274,7 +272,7 @@ impl Server {
             + memory::of_list::<ConnSlot>(waiting + self.subscribers.len() + self.watched.len())
     }
 
-    /// When the server must wake even if nothing comes: its next timer.
+    /// Returns the time of the next timer, at which the server needs a turn even without input.
     #[inline(always)]
     pub fn next_wake(&self) -> Time {
         if let Some(loading) = self.loading {
@@ -297,7 +295,7 @@ impl Server {
         next.min(self.blocked.next_deadline())
     }
 
-    /// One turn of the event loop. Returns how long it takes.
+    /// Runs one turn of the event loop, and returns its duration.
     #[inline]
     pub fn turn(&mut self, turn: &mut Turn<'_>) -> Duration {
         let before = self.history();
@@ -316,9 +314,9 @@ impl Server {
         self.finish_turn(before, turn)
     }
 
-    /// The turn after a sleep that a signal has ended, be it the one that lets a stopped process go
-    /// on: `epoll_wait` fails with `EINTR`, and `aeProcessEvents` (8.0.1, ae.c) looks at the timers
-    /// before it hears what has come meanwhile. Returns how long it takes.
+    /// Runs the turn after a signal such as `SIGCONT` has interrupted the sleep, and returns its
+    /// duration. `epoll_wait` fails with `EINTR`, so `aeProcessEvents` (8.0.1, ae.c) runs the
+    /// timers before it reads any input.
     pub fn turn_without_input(&mut self, turn: &mut Turn<'_>) -> Duration {
         let before = self.history();
         self.handled = 0;
@@ -365,8 +363,8 @@ impl Server {
         }
     }
 
-    /// Timers that are due (`serverCron`, and the ends of saving and loading, which a child
-    /// process or the loading loop would report).
+    /// Runs the due timers: `serverCron`, and the end of a save or load, which in Valkey the child
+    /// process or the loading loop reports.
     #[inline(always)]
     fn time_events(&mut self, turn: &mut Turn<'_>) {
         match self.loading {
@@ -382,9 +380,8 @@ impl Server {
         }
     }
 
-    /// `beforeSleep` (8.0.1, server.c:1595), as far as the model has its steps:
-    /// `clusterBeforeSleep`, `blockedBeforeSleep`, GETACK, `updateFailoverStatus`, output,
-    /// closing.
+    /// The modelled steps of `beforeSleep` (8.0.1, server.c:1595): `clusterBeforeSleep`,
+    /// `blockedBeforeSleep`, GETACK, `updateFailoverStatus`, output, closing.
     #[inline(always)]
     fn before_sleep(&mut self, turn: &mut Turn<'_>) {
         if self.loading.is_none() {
@@ -415,7 +412,7 @@ impl Server {
         }
     }
 
-    /// Marks a connection to be closed at the end of the turn, after what was sent.
+    /// Marks a connection to be closed at the end of the turn, after its pending output.
     fn close_asap(&mut self, slot: ConnSlot) {
         let client = &mut self.clients[slot.0 as usize];
         if client.is_open() && !client.closing {
@@ -424,7 +421,7 @@ impl Server {
         }
     }
 
-    /// `freeClient`: the connection is gone; its command, if it was postponed, never runs.
+    /// `freeClient`. A postponed command of the connection never runs.
     fn free_client(&mut self, slot: ConnSlot) {
         let client = &self.clients[slot.0 as usize];
         if !client.is_open() || client.closing {
@@ -436,7 +433,7 @@ impl Server {
         self.release_slot(slot);
     }
 
-    /// A client waits for nothing any more, wherever it stood.
+    /// Removes a client from the wait queue that it is in, if any.
     fn stop_waiting(&mut self, slot: ConnSlot) {
         let client = &mut self.clients[slot.0 as usize];
         match std::mem::take(&mut client.blocked) {
@@ -472,9 +469,8 @@ impl Server {
             .push(Effect::Send(slot, Message::Reply { tag, reply }));
     }
 
-    /// Runs postponed clients again if a change of the pause table says so
-    /// (`unblockPostponedClients`, 8.0.1, networking.c:4508): all of them, first in first out,
-    /// in this turn's `beforeSleep`.
+    /// `unblockPostponedClients` (8.0.1, networking.c:4508), if the pause table's verdict allows
+    /// it. All postponed commands run again in this turn's `beforeSleep`, in FIFO order.
     fn release(&mut self, release: Release, turn: &mut Turn<'_>) {
         match release {
             Release::Keep => {}
@@ -494,27 +490,27 @@ impl Server {
         }
     }
 
-    /// The operator's command, as a request on the operator's own connection.
+    /// Queues a command on the operator's connection.
     pub fn operator(&mut self, tag: Tag, command: Command) {
         self.deliver(Input::Request(ConnSlot::OPERATOR, Request { tag, command }));
     }
 
-    /// The replication offset.
+    /// Returns the replication offset.
     pub fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// The failover state.
+    /// Returns the state of `FAILOVER`.
     pub fn failover_state(&self) -> FailoverState {
         self.failover.state
     }
 
-    /// The primary, if the node is a replica.
+    /// Returns the node's primary, if it is a replica.
     pub fn primary(&self) -> Option<Addr> {
         self.primary
     }
 
-    /// The replication id, and the second one.
+    /// Returns the replication ID and the second replication ID.
     pub fn replids(&self) -> (ReplId, Option<ReplId>) {
         (self.replid, self.replid2)
     }

@@ -1,9 +1,9 @@
-//! Commands that somebody else carries out, as modules do in Valkey (module.c).
+//! An extension point for commands implemented outside the server, like Valkey's modules
+//! (module.c).
 //!
-//! The model's commands are numbers, and a real client's are any bytes. A module keeps those bytes,
-//! and the values that they write. The server does all else as for its own commands: gates, pauses,
-//! transactions, blocking, expiry and replication. To the server, a module's value is a string that
-//! is known by the write that made it.
+//! Modelled commands are numbers, but a real client sends arbitrary bytes. A module stores those
+//! bytes and the values that they write. The server still handles gates, pauses, transactions,
+//! blocking, expiry and replication. It sees a module's value as a string identified by its write.
 
 use super::client::Blocked;
 use super::execute::deadline;
@@ -22,32 +22,34 @@ use crate::valkey::note::GateVerdict;
 use crate::valkey::replication::{MessageId, ReplOp};
 use crate::valkey::topology::TopologyRange;
 
-/// Knows the commands of real clients.
+/// An implementation of the commands of real clients.
 pub trait Module {
-    /// The keys of a request, by which a node of a cluster knows who serves it.
+    /// Returns the keys of a request, by which a cluster node routes it.
     fn keys(&self, call: CallId) -> &[u32];
 
-    /// What keeps a request from the gates: its name, the number of its arguments, or a missing
-    /// password.
+    /// Returns the error that rejects a request before the gates: an unknown name, a wrong arity,
+    /// or missing authentication.
     fn refuses(&mut self, call: CallId, node: &mut ModuleContext<'_, '_>) -> Option<ErrorKind>;
 
-    /// Carries out a request that the gates have let pass.
+    /// Executes a request that has passed the gates.
     fn call(&mut self, call: CallId, node: &mut ModuleContext<'_, '_>) -> Outcome;
 }
 
-/// What a module's command comes to. It must reply unless it [may block](ModuleContext::may_block).
+/// The result of a module command. It must be a reply unless the command [may
+/// block](ModuleContext::may_block).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// This reply.
+    /// The command completed with this reply.
     Reply(Reply),
-    /// It waits, and is called again when one of the keys is [ready](ModuleContext::signal_ready).
+    /// The command blocks, and is called again when one of the keys is
+    /// [ready](ModuleContext::signal_ready).
     Block {
-        /// At least one.
+        /// The keys to wait for. There must be at least one.
         keys: Vec<u32>,
-        /// When the server replies nil; zero means no limit.
+        /// The time after which the server replies nil, or zero for no limit.
         timeout_ms: u32,
     },
-    /// The server executes this command of its own instead.
+    /// The server executes this built-in command instead.
     Execute(Command),
 }
 
@@ -60,48 +62,48 @@ pub struct ModuleContext<'a, 't> {
 }
 
 impl ModuleContext<'_, '_> {
-    /// The node, and the connection's number there.
+    /// Returns the node and the connection.
     pub fn connection(&self) -> (NodeId, ConnSlot) {
         (self.server.node, self.slot)
     }
 
-    /// The server, to look at.
+    /// Returns the server that runs the command.
     pub fn server(&self) -> &Server {
         self.server
     }
 
-    /// The rules that it follows.
+    /// Returns the server's behaviour.
     pub fn behaviour(&self) -> &'static Behaviour {
         self.turn.behaviour
     }
 
-    /// Its configuration.
+    /// Returns the server's configuration.
     pub fn config(&self) -> &Config {
         self.turn.config
     }
 
-    /// Milliseconds since the run's start.
+    /// Returns the milliseconds since the start of the run.
     pub fn now_ms(&self) -> u32 {
         milliseconds(self.turn.now)
     }
 
-    /// False inside a transaction.
+    /// Returns whether the command may block, which it may not inside a transaction.
     pub fn may_block(&self) -> bool {
         self.may_block
     }
 
-    /// Runs one of the server's own commands that answer at once.
+    /// Runs a non-blocking built-in command.
     pub fn call(&mut self, command: Command) -> Reply {
         self.server.call(self.slot, command, self.turn)
     }
 
-    /// The requests that `EXEC` would run.
+    /// Returns the requests that `EXEC` would run.
     pub fn queued(&self) -> Vec<CallId> {
         let queue = self.server.clients[self.slot.0 as usize].queue.iter();
         queue.filter_map(|(_, command)| command.call()).collect()
     }
 
-    /// The write that made a key's value, unless the key is absent or its time is up.
+    /// Returns the write that produced a key's value, unless the key is absent or has expired.
     pub fn read(&mut self, key: u32) -> Option<WriteId> {
         match self.server.read(key, self.turn) {
             Value::Text(write) => Some(write),
@@ -109,31 +111,31 @@ impl ModuleContext<'_, '_> {
         }
     }
 
-    /// Changes the data, and hands the change on to the replicas.
+    /// Applies a write and propagates it to the replicas.
     pub fn write(&mut self, op: ReplOp) {
         self.server.write(self.slot, op, self.turn);
     }
 
-    /// Notes that a client's write was carried out again on data that had it.
+    /// Traces the repeated execution of a write that the dataset already contained.
     pub fn repeated(&mut self, write: WriteId, changed: bool) {
         (self.server).trace_repeated(self.slot, Some(write), changed, self.turn);
     }
 
-    /// `signalKeyAsReady`: whoever waits for this key is called again after this command.
+    /// `signalKeyAsReady`: commands that wait for `key` are called again after this one.
     pub fn signal_ready(&mut self, key: u32) {
         self.server.ready_keys.push(key);
     }
 
-    /// Whether a script that has declared nothing may write.
+    /// Checks whether a script without declared flags may write.
     ///
     /// # Errors
-    /// What the script is answered if not.
+    /// Returns the error that the script gets.
     pub fn may_write_in_script(&self) -> Result<(), ErrorKind> {
         self.server.may_write_in_script(self.turn)
     }
 
-    /// Says what the connection has become. A subscriber is sent every message: its channels and
-    /// patterns are the module's to know.
+    /// Sets the connection's protocol and subscriber mode. A subscriber receives every message, and
+    /// the module filters by its channels and patterns.
     pub fn set_mode(&mut self, resp3: bool, subscriber: bool) {
         let client = &mut self.server.clients[self.slot.0 as usize];
         (client.resp3, client.subscriptions) = (resp3, subscriber.into());
@@ -144,31 +146,31 @@ impl ModuleContext<'_, '_> {
         }
     }
 
-    /// Publishes a message. Returns it, and the module's subscribers on this node.
+    /// Publishes a message. Returns its ID and the module's subscribers on this node.
     pub fn publish(&mut self, channel: u32) -> (MessageId, Vec<ConnSlot>) {
         let message = self.server.next_message();
         self.call(Command::Publish(channel));
         (message, self.server.subscribers.of(EVENTS).collect())
     }
 
-    /// What `INFO` and `ROLE` say.
+    /// Returns the state that `INFO` and `ROLE` report.
     pub fn replication(&self) -> ReplicationSurvey {
         self.server.replication_survey(self.turn)
     }
 
-    /// What `CLUSTER NODES` says; nothing on a standalone server.
+    /// Returns the state that `CLUSTER NODES` reports, or `None` on a standalone server.
     pub fn cluster(&self) -> Option<ClusterSurvey> {
         self.server.cluster_survey(self.turn)
     }
 
-    /// What `CLUSTER SLOTS` has said.
+    /// Returns the contents of a `CLUSTER SLOTS` reply.
     pub fn topology(&self, id: TopologyId) -> &[TopologyRange] {
         self.turn.topologies.get(id)
     }
 }
 
 impl Turn<'_> {
-    /// The keys of a command, be it the server's own or the module's.
+    /// Returns the keys of a built-in or module command.
     pub(super) fn keys_of(&self, command: Command) -> impl Iterator<Item = u32> {
         let named = match (command.call(), &self.module) {
             (Some(call), Some(module)) => module.keys(call),
@@ -198,8 +200,8 @@ impl Server {
         result
     }
 
-    /// `commandCheckExistence`, `commandCheckArity` and `authRequired` (8.0.1, server.c), with which
-    /// `processCommand` begins. Returns whether the request has been answered.
+    /// `commandCheckExistence`, `commandCheckArity` and `authRequired` (8.0.1, server.c), the first
+    /// checks of `processCommand`. Returns whether they rejected the request.
     #[cold]
     pub(super) fn module_refuses(
         &mut self,
@@ -225,7 +227,8 @@ impl Server {
         true
     }
 
-    /// A module's command by itself. `None` if it blocks, or has been answered.
+    /// Executes a module command outside a transaction. Returns `None` if it blocks or has already
+    /// been answered.
     #[cold]
     pub(super) fn execute_in_module(
         &mut self,
@@ -254,7 +257,7 @@ impl Server {
         None
     }
 
-    /// A module's command inside a transaction.
+    /// Executes a module command inside a transaction.
     #[cold]
     pub(super) fn call_in_module(
         &mut self,
@@ -268,8 +271,8 @@ impl Server {
         }
     }
 
-    /// `handleClientsBlockedOnKey` (8.0.1, blocked.c): commands that wait for a key run again, the
-    /// longest waiting first, until one finds nothing.
+    /// `handleClientsBlockedOnKey` (8.0.1, blocked.c): reruns the commands that wait for `key` in
+    /// FIFO order, until one blocks again.
     pub(super) fn serve_module_calls(&mut self, key: u32, turn: &mut Turn<'_>) {
         loop {
             let Some(slot) = self.awaited.of(key).next() else {

@@ -14,19 +14,19 @@ use crate::valkey::gate::Gate;
 use crate::valkey::message::{FailoverState, LinkState, Reply, Request, Tag};
 use crate::valkey::note::{GateVerdict, Note};
 
-/// What a gate says to a command.
+/// A single gate's decision on a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Answer {
     Pass,
     Redirect,
-    /// Cluster mode: it depends on the keys.
+    /// Cluster mode: the decision depends on the command's keys.
     AskCluster,
     Postpone,
     Reject(ErrorKind),
 }
 
 impl Server {
-    /// A request has been read from a connection. Behind a command that blocks it waits unread.
+    /// Processes a request, or queues it behind the connection's blocked command.
     #[inline(always)]
     pub(super) fn read_request(&mut self, slot: ConnSlot, request: Request, turn: &mut Turn<'_>) {
         let client = &mut self.clients[slot.0 as usize];
@@ -41,7 +41,8 @@ impl Server {
         self.process_command(slot, request, turn);
     }
 
-    /// Reads on after a blocking command has ended (`processPendingCommandAndInputBuffer`).
+    /// `processPendingCommandAndInputBuffer`: processes queued requests after a client is
+    /// unblocked.
     pub(super) fn read_on(&mut self, slot: ConnSlot, turn: &mut Turn<'_>) {
         loop {
             let client = &mut self.clients[slot.0 as usize];
@@ -118,8 +119,11 @@ impl Server {
         }
     }
 
-    /// The gates that do not simply let a command pass, a bit for each. Mostly there are none, and
-    /// their order does not matter. Asking each by its name is much faster than going through a list.
+    /// Returns the gates that do not simply pass the command, as a bitmask.
+    ///
+    /// This is the hot path, and the mask is usually empty, in which case the gates' order is
+    /// irrelevant. Evaluating each gate by name is much faster than walking the behaviour's list.
+    /// `verdict` evaluates the few set bits again, which spares this path from storing decisions.
     #[inline(always)]
     fn concerned_gates(
         &self,
@@ -130,7 +134,7 @@ impl Server {
         let mut concerned = 0;
         macro_rules! ask {
             ($($gate:ident)*) => {
-                // No gate is left out.
+                // This pattern fails to compile if a gate is missing from the list.
                 const _: fn(Gate) = |($(Gate::$gate)|*)| {};
                 $(if self.ask(Gate::$gate, slot, command, turn) != Answer::Pass {
                     concerned |= bit(Gate::$gate);
@@ -142,8 +146,9 @@ impl Server {
         concerned
     }
 
-    /// The verdict of the first among the `concerned` gates, in the behaviour's order, that stops a
-    /// command. None if that is the cluster's, which has answered the command then.
+    /// Returns the verdict of the first gate in `concerned`, in the behaviour's order, that stops
+    /// the command. Returns `None` if the cluster gate stopped it, since that gate sends its own
+    /// reply.
     #[inline(never)]
     fn verdict(
         &mut self,
@@ -177,7 +182,7 @@ impl Server {
         Some(GateVerdict::Passed)
     }
 
-    /// The command's flags; EXEC takes the union of what is queued.
+    /// Returns the command's flags. EXEC combines those of the queued commands.
     #[inline]
     fn effective_flags(&self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) -> Flags {
         let redis = &turn.behaviour.redis;
@@ -191,13 +196,13 @@ impl Server {
             any = any.with(flags);
             all = all.and(flags);
         }
-        // What is queued may do what any of it does, but is allowed on stale data or while
-        // loading only if all of it is.
+        // A transaction has the effects of any of its commands, but is allowed on stale data or
+        // while loading only if all of them are.
         let allowances = Flags::STALE.with(Flags::LOADING);
         any.without(allowances).with(all.and(allowances))
     }
 
-    /// One gate's answer.
+    /// Evaluates one gate.
     #[inline(always)]
     fn ask(
         &self,
@@ -214,7 +219,7 @@ impl Server {
                 }
             }
             Gate::Authentication => {
-                // Who says neither of these is a client, and knows the password.
+                // Only replicas are checked. Simulated clients are assumed to have authenticated.
                 if turn.config.requirepass
                     && !client.authenticated
                     && matches!(kind, CommandKind::ReplConf | CommandKind::Psync)
@@ -292,12 +297,12 @@ impl Server {
         Answer::Pass
     }
 
-    /// What a replica tells a client that has declared the capability. The condition looks at
-    /// nothing else: not at the link, not at the pause, not at whether `primary_host` is a primary.
+    /// Evaluates the redirect gate on a replica, for a client with the capability. Valkey ignores
+    /// the link, the pause, and whether `primary_host` really is a primary.
     #[inline]
     fn redirect(&self, flags: Flags, readonly: bool, turn: &Turn<'_>) -> Answer {
         if self.cluster.is_some() {
-            // Commands with keys have been sent on by the cluster's gate.
+            // The cluster gate has already redirected commands with keys.
             let by_data = flags.any(Flags::WRITE.with(Flags::READ));
             return if turn.behaviour.cluster.keyless_redirect && by_data && !readonly {
                 Answer::Redirect
@@ -310,7 +315,7 @@ impl Server {
             return Answer::Pass;
         }
         if self.failover.state != FailoverState::InProgress {
-            // A target that knows of a failover holds (target-holds); no version tells it.
+            // Only under target-holds does a target know of the failover.
             return match self.hold {
                 Hold::Nothing => Answer::Redirect,
                 Hold::Redirects => Answer::Postpone,
@@ -323,8 +328,8 @@ impl Server {
         }
     }
 
-    /// What a redirect does to a transaction (8.0.0-rc1: nothing; PR 895: see
-    /// [`RedirectInMulti::Spoil`]).
+    /// Applies a redirect to the client's transaction. 8.0.0-rc1 leaves it untouched; PR 895 is
+    /// [`RedirectInMulti::Spoil`].
     fn redirect_spoils(&mut self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) {
         match turn.behaviour.redirect_in_multi {
             RedirectInMulti::LeaveUntouched => {}
@@ -332,8 +337,8 @@ impl Server {
         }
     }
 
-    /// Discards a transaction whose EXEC is redirected, and flags the transaction if the command is
-    /// queued in one, so that EXEC aborts.
+    /// `flagTransaction`: makes a later EXEC abort. If the command is EXEC itself, this discards
+    /// the transaction.
     pub(super) fn spoil(&mut self, slot: ConnSlot, kind: CommandKind) {
         let client = &mut self.clients[slot.0 as usize];
         if kind == CommandKind::Exec {
@@ -343,7 +348,7 @@ impl Server {
         }
     }
 
-    /// `resetClient`: ASKING holds for the next command, and all of a transaction.
+    /// `resetClient`: ASKING lasts for the next command, or for a whole transaction.
     #[cold]
     pub(super) fn forget_asking(
         &mut self,
@@ -397,13 +402,13 @@ impl Server {
     }
 }
 
-/// A gate's bit in a set of them.
+/// Returns a gate's bit in a gate mask.
 const fn bit(gate: Gate) -> u16 {
     const { assert!(Gate::ALL.len() <= u16::BITS as usize) };
     1 << gate as u16
 }
 
-/// The error of a server that has no scripts but `EVAL`'s.
+/// Returns the error for a script command that 6.2 lacks. It has only `EVAL`.
 fn unknown(kind: CommandKind) -> Option<ErrorKind> {
     let errors = [
         (CommandKind::EvalRo, ErrorKind::UnknownEvalRo),
@@ -415,8 +420,8 @@ fn unknown(kind: CommandKind) -> Option<ErrorKind> {
     error.map(|(_, error)| *error)
 }
 
-/// The answer to a command that may not stand inside MULTI. 9.0 names it; up to 7.2 MULTI and WATCH
-/// are executed, and refuse themselves.
+/// Evaluates the gate for a `NO_MULTI` command inside MULTI. 9.0 names the command in the error. Up
+/// to 7.2, MULTI and WATCH pass and return their own errors.
 fn no_multi(kind: CommandKind, turn: &Turn<'_>) -> Answer {
     let (multi, watch) = (kind == CommandKind::Multi, kind == CommandKind::Watch);
     Answer::Reject(match turn.behaviour.wording {

@@ -1,4 +1,4 @@
-//! The primary's side of replication: the backlog, who follows, and how far each has got.
+//! The primary's side of replication: the backlog, the replicas and their offsets.
 
 use std::collections::VecDeque;
 
@@ -12,7 +12,7 @@ use rebound_engine::Time;
 /// A replica's state at its primary.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum ReplicaState {
-    /// Waits for a snapshot to be begun (`REPLICA_STATE_WAIT_BGSAVE_START`).
+    /// Waiting for a snapshot to start (`REPLICA_STATE_WAIT_BGSAVE_START`).
     WaitSave { since: Time },
     /// A snapshot is being written and sent (`REPLICA_STATE_WAIT_BGSAVE_END`).
     Saving { until: Time, snapshot: SnapshotId },
@@ -29,13 +29,13 @@ pub(super) enum ReplicaState {
 pub(super) struct Replica {
     pub(super) slot: ConnSlot,
     pub(super) state: ReplicaState,
-    /// The address that it announced; a client that sends PSYNC on its own announces none.
+    /// The announced address. A client that sends a bare PSYNC has none.
     pub(super) address: Option<Addr>,
     /// `repl_ack_off`
     pub(super) acked: u64,
     /// `repl_ack_time`
     pub(super) acked_at: Time,
-    /// The stream has been written to it up to here.
+    /// The offset up to which the stream has been sent.
     pub(super) sent: u64,
 }
 
@@ -48,7 +48,7 @@ impl Replica {
         }
     }
 
-    /// When something happens to it without input.
+    /// Returns the time of the replica's next state change that needs no input.
     pub(super) fn next_step(&self) -> Time {
         match self.state {
             ReplicaState::Saving { until, .. } => until,
@@ -67,13 +67,13 @@ pub(super) struct Backlog {
     start: u64,
     /// The offset after the last one.
     end: u64,
-    /// There is none (`repl_backlog == NULL`), so nobody can go on from here: a replica that was
-    /// started again has one only when it is connected.
+    /// `repl_backlog == NULL`, so no partial resync is possible. A restarted replica has no backlog
+    /// until it connects.
     is_missing: bool,
 }
 
 impl Backlog {
-    /// Empty, at this offset.
+    /// Creates an empty backlog at `offset`.
     pub(super) fn start_at(&mut self, offset: u64) {
         self.entries.clear();
         self.start = offset;
@@ -81,12 +81,11 @@ impl Backlog {
         self.is_missing = false;
     }
 
-    /// Whether nothing before this offset is in it.
     pub(super) fn starts_at(&self, offset: u64) -> bool {
         self.start == offset
     }
 
-    /// There is none until it is started.
+    /// Frees the backlog. It is missing until the next `start_at`.
     pub(super) fn forget(&mut self) {
         self.entries.clear();
         self.end = self.start;
@@ -110,7 +109,7 @@ impl Backlog {
         self.entries.len()
     }
 
-    /// Drops what exceeds `size` bytes and every replica has been sent.
+    /// Drops the oldest entries beyond `size` bytes, but none after the offset `sent`.
     #[inline(always)]
     fn trim(&mut self, size: u64, sent: u64) {
         while self.end - self.start > size
@@ -122,12 +121,12 @@ impl Backlog {
         }
     }
 
-    /// Whether the stream can go on from the byte after `offset`.
+    /// Returns whether a partial resync can start at the byte after `offset`.
     pub(super) fn covers(&self, offset: u64) -> bool {
         !self.is_missing && offset >= self.start && offset <= self.end
     }
 
-    /// The entries after `offset`, which is usually near the end.
+    /// Returns the entries after `offset`. It searches from the end, which is usually near.
     #[inline(always)]
     fn after(&self, offset: u64) -> impl Iterator<Item = &StreamEntry> {
         let mut first = self.entries.len();
@@ -139,26 +138,26 @@ impl Backlog {
 }
 
 impl Server {
-    /// Whether the replica that announced this address counts as online here.
+    /// Returns whether the replica that announced this address is online here.
     pub fn has_online(&self, replica: Addr) -> bool {
         let is = |one: &Replica| one.address == Some(replica) && one.is_online();
         self.replicas.iter().any(is)
     }
 
-    /// `findReplica` (8.0.1, replication.c:4739): by the address that it announces.
+    /// `findReplica` (8.0.1, replication.c:4739) searches by the announced address.
     pub(super) fn find_replica(&self, address: Addr) -> Option<&Replica> {
         self.replicas
             .iter()
             .find(|replica| replica.address == Some(address))
     }
 
-    /// Replicas that have acknowledged `offset`.
+    /// Returns the number of replicas that have acknowledged `offset`.
     pub(super) fn acknowledged(&self, offset: u64) -> u32 {
         let reached = |replica: &&Replica| replica.is_online() && replica.acked >= offset;
         self.replicas.iter().filter(reached).count() as u32
     }
 
-    /// Replicas that count for `min-replicas-to-write`.
+    /// Returns the number of replicas that count for `min-replicas-to-write`.
     pub(super) fn good_replicas(&self, turn: &Turn<'_>) -> u32 {
         let good = |replica: &&Replica| {
             replica.is_online()
@@ -168,7 +167,7 @@ impl Server {
         self.replicas.iter().filter(good).count() as u32
     }
 
-    /// `REPLCONF ACK`: never answered.
+    /// `REPLCONF ACK`, which gets no reply.
     pub(super) fn replconf_ack(&mut self, slot: ConnSlot, offset: u64, turn: &mut Turn<'_>) {
         if let Some(replica) = self
             .replicas
@@ -187,7 +186,7 @@ impl Server {
         }
     }
 
-    /// The connection of a replica is gone.
+    /// Removes a replica whose connection has closed.
     pub(super) fn replica_lost(&mut self, slot: ConnSlot) {
         self.replicas.retain(|replica| replica.slot != slot);
     }
@@ -208,8 +207,8 @@ impl Server {
         }
     }
 
-    /// Writes to each replica what it has not been sent. Bytes that were queued when the node
-    /// was demoted still drain; nothing is added then.
+    /// Sends each replica its unsent part of the stream. Entries that were queued before a demotion
+    /// still drain.
     #[inline(always)]
     pub(super) fn flush_replicas(&mut self, turn: &mut Turn<'_>) {
         let mut least = u64::MAX;
@@ -226,15 +225,17 @@ impl Server {
         self.backlog.trim(turn.config.repl_backlog_size, least);
     }
 
-    /// The replicas' part of `replicationCron`: PING in the stream every
-    /// `repl-ping-replica-period` runs (8.0.1, replication.c:4543; not in a failover with
-    /// TIMEOUT, or in a manual failover of cluster mode, which alone suppress it), a newline to who waits for a
-    /// snapshot, and an end to who has been silent for `repl-timeout`.
+    /// The primary's part of `replicationCron`. It sends newlines to replicas that wait for a
+    /// snapshot, and disconnects those that have been silent for `repl-timeout`.
+    ///
+    /// It also adds a PING to the stream every `repl-ping-replica-period` runs (8.0.1,
+    /// replication.c:4543). Only a failover with TIMEOUT, or a cluster's manual failover,
+    /// suppresses that.
     pub(super) fn replicas_cron(&mut self, turn: &mut Turn<'_>) {
         let period = u64::from(turn.config.repl_ping_replica_period.max(1));
         if self.replication_cron_loops.is_multiple_of(period) && !self.replicas.is_empty() {
-            // A PING that goes out as often as acknowledgements come back can keep a replica from
-            // ever having everything; cluster mode sends none, nor does demote-when-connected.
+            // PINGs that are as frequent as ACKs can keep a replica from ever catching up. Cluster
+            // mode suppresses them, and so does demote-when-connected.
             let waits_connected = match turn.behaviour.demotion {
                 Demotion::BeforeDialling => false,
                 Demotion::WhenConnected => self.failover.state == FailoverState::WaitForSync,
@@ -266,7 +267,8 @@ impl Server {
                         silent.push(replica.slot);
                     }
                 }
-                // Who loads a snapshot says so with newlines (`replicationSendNewlineToPrimary`).
+                // A loading replica keeps the link alive with newlines
+                // (`replicationSendNewlineToPrimary`).
                 ReplicaState::Saving { .. } | ReplicaState::WaitAck => {}
             }
         }

@@ -1,4 +1,4 @@
-//! What scripts do once the gates have let their command pass.
+//! Execution of scripts and functions that have passed the gates.
 
 use super::{ConnSlot, Server, Turn};
 use crate::valkey::behaviour::Wording;
@@ -8,7 +8,7 @@ use crate::valkey::replication::ReplOp;
 use crate::valkey::script::Script;
 
 impl Server {
-    /// `EVAL`, `FCALL` and the like.
+    /// `EVAL`, `FCALL` and their variants.
     pub(super) fn run_script(
         &mut self,
         slot: ConnSlot,
@@ -17,7 +17,7 @@ impl Server {
         turn: &mut Turn<'_>,
     ) -> Reply {
         match script {
-            // In 6.2 a shebang is a line that Lua does not understand.
+            // In 6.2 a shebang is a Lua syntax error.
             Script::NoWritesGet | Script::ShebangSet(_)
                 if !turn.behaviour.redis.scripts_declare =>
             {
@@ -32,7 +32,7 @@ impl Server {
                 Ok(()) => self.script_sets(slot, key, write, turn),
                 Err(error) => Reply::Error(error),
             },
-            // The gates have looked at what it declares.
+            // The gates have already checked the declared flags.
             Script::ShebangSet(write) | Script::FunctionSet(write) => {
                 self.script_sets(slot, key, write, turn)
             }
@@ -49,13 +49,13 @@ impl Server {
         self.write(slot, ReplOp::Set(key, write), turn)
     }
 
-    /// `scriptVerifyWriteCommandAllow` (8.0.1, script.c; in 6.2 `luaRedisGenericCommand`): no gate
-    /// knows that a script without a shebang writes, so it learns of it when it does. `server.call`
-    /// adds to the error where in the script that was; in 6.2 it stands in front of the error.
+    /// `scriptVerifyWriteCommandAllow` (8.0.1, script.c; `luaRedisGenericCommand` in 6.2). The
+    /// gates cannot know that a script without a shebang writes, so the write itself is checked.
+    /// `server.call` appends the script location to the error, and 6.2 prepends it.
     pub(super) fn may_write_in_script(&self, turn: &Turn<'_>) -> Result<(), ErrorKind> {
         let wording = turn.behaviour.wording;
         if self.primary.is_some() {
-            // `scriptVerifyClusterState`: the slot is its primary's.
+            // `scriptVerifyClusterState`: the slot belongs to the node's primary.
             if self.cluster.is_some()
                 && (turn.behaviour.cluster.script_slots_first || !turn.config.replica_read_only)
             {

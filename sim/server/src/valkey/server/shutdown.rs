@@ -1,6 +1,7 @@
-//! `SHUTDOWN`: a process that ends in order, after its replicas have what it has
-//! (`prepareForShutdown`, `isReadyToShutdown`, `finishShutdown`, 8.0.1, server.c:4236–4400; the same
-//! from 7.0 on). It takes no notice of a failover. In 6.2 it waits for nobody.
+//! `SHUTDOWN`: a clean exit after the replicas have caught up (`prepareForShutdown`,
+//! `isReadyToShutdown`, `finishShutdown`, 8.0.1, server.c:4236–4400; the same since 7.0).
+//!
+//! A shutdown ignores a failover in progress. 6.2 does not wait for replicas.
 
 use super::replicas::Replica;
 use super::{ConnSlot, Effect, Server, Turn};
@@ -21,12 +22,12 @@ pub(super) struct ShuttingDown {
     how: Shutdown,
     /// `shutdown_mstime`
     until: Time,
-    /// Who has asked, and is answered only if it comes to nothing.
+    /// The clients that sent `SHUTDOWN`. They get a reply only if it is aborted.
     askers: Vec<(ConnSlot, Tag)>,
 }
 
 impl Server {
-    /// `shutdownCommand` (8.0.1, db.c). `None` where nobody is answered, or not yet.
+    /// `shutdownCommand` (8.0.1, db.c). Returns `None` if the process exits or waits.
     pub(super) fn shutdown_command(
         &mut self,
         (slot, tag): (ConnSlot, Tag),
@@ -86,8 +87,8 @@ impl Server {
         Reply::Ok
     }
 
-    /// `serverCron` looks whether the replicas have everything, or have had their time. Whether the
-    /// process has ended.
+    /// The shutdown check in `serverCron`: exits once the replicas have caught up or the timeout
+    /// has expired. Returns whether the process exits.
     pub(super) fn shutdown_cron(&mut self, turn: &mut Turn<'_>) -> bool {
         let Some(shutdown) = &self.shutdown else {
             return false;
@@ -100,7 +101,7 @@ impl Server {
         ends
     }
 
-    /// Replicas that have not acknowledged all that there is.
+    /// Returns the number of replicas that have not acknowledged the current offset.
     fn lagging(&self) -> u32 {
         let lags = |replica: &&Replica| replica.acked != self.offset;
         self.replicas.iter().filter(lags).count() as u32
@@ -110,7 +111,7 @@ impl Server {
         self.lagging() == 0
     }
 
-    /// `finishShutdown`: with save points the data are saved, unless they are only being loaded.
+    /// `finishShutdown` saves the data if there are save points, unless they are still loading.
     fn finish_shutdown(&mut self, how: Shutdown, turn: &mut Turn<'_>) {
         let ends = ProcessEvent::ShutsDown {
             lagging: self.lagging(),
@@ -127,9 +128,9 @@ impl Server {
         turn.effects.push(Effect::Exit);
     }
 
-    /// The last of the replicas that have everything is told to take over, by way of the stream,
-    /// which all of them get (9.0, PR 2292). Valkey tells nobody if one of the replicas is older
-    /// than 9.0; here such a replica is told in vain.
+    /// Tells the last caught-up replica to take over, through the replication stream (9.0, PR
+    /// 2292). Valkey skips this if any replica is older than 9.0. Here it is sent, and such a
+    /// replica ignores it.
     fn hand_over_on_shutdown(&mut self) {
         if self.cluster.is_none() || self.primary.is_some() {
             return;
@@ -151,7 +152,7 @@ impl Server {
     }
 }
 
-/// Whether there are save points.
+/// Returns whether the configuration has save points.
 fn saves(config: &Config) -> bool {
     match config.persistence {
         Persistence::None => false,

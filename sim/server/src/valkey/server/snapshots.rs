@@ -1,25 +1,25 @@
-//! What full resynchronizations send, while it is on its way.
+//! Storage for the snapshots that full resyncs and slot migrations send.
 
 use crate::valkey::data::Data;
 use crate::valkey::replication::SnapshotId;
 
-/// The data of full resynchronizations, by [`SnapshotId`].
+/// The snapshots of a run, indexed by [`SnapshotId`].
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Snapshots {
     kept: Vec<Data>,
     used: usize,
-    /// Bytes that those in use take.
+    /// The size of the snapshots in use, in bytes.
     memory: u64,
 }
 
 impl Snapshots {
-    /// Forgets all of them but the memory.
+    /// Removes all snapshots and keeps their allocations.
     pub fn clear(&mut self) {
         self.used = 0;
         self.memory = 0;
     }
 
-    /// Bytes that they take.
+    /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
         self.memory
     }

@@ -7,7 +7,7 @@ use crate::valkey::defect::Defect;
 use crate::valkey::replication::{ReplOp, StreamEntry};
 
 impl Server {
-    /// Stream from the primary, unless a pause of this node holds it back.
+    /// Applies an entry from the primary, unless a pause of this node holds it back.
     pub(super) fn stream_arrives(&mut self, entry: StreamEntry, turn: &mut Turn<'_>) {
         if self.link.repl_state != ReplState::Connected {
             return;
@@ -19,7 +19,7 @@ impl Server {
         self.apply_stream(entry, turn);
     }
 
-    /// Applies what a pause has held back, as far as it no longer does.
+    /// Applies held-back entries, up to the first one that is still paused.
     pub(super) fn apply_held_stream(&mut self, turn: &mut Turn<'_>) {
         while let Some(entry) = self.held_stream.front().copied() {
             if self.stream_is_paused(entry.op) {
@@ -32,7 +32,7 @@ impl Server {
         }
     }
 
-    /// Executes a piece of the stream and hands it on to the node's own replicas as it is.
+    /// Executes a stream entry and forwards it unchanged to the node's own replicas.
     fn apply_stream(&mut self, entry: StreamEntry, turn: &mut Turn<'_>) {
         let end = entry.end.bytes();
         assert!(end > self.offset, "the stream has no repetitions");
@@ -58,7 +58,7 @@ impl Server {
             | ReplOp::FlushAll(_)
             | ReplOp::ExpireAt(..)
             | ReplOp::Expired(_) => {
-                // A writable replica may hold another kind of value; then it stays as it is.
+                // On a writable replica the key may have another type, and then stays unchanged.
                 let _ = self.data.apply(entry.op);
                 if turn.has(Defect::WritesReplicatedTwice) {
                     let _ = self.data.apply(entry.op);
@@ -73,14 +73,14 @@ impl Server {
             self.send_ack(turn);
         }
         match entry.op {
-            // `reploff` counts a command when it has been processed (`commandProcessed`), and
-            // `replicationSendAck` is called while this one is: recorded replicas answered GETACK
-            // with the offset before it, and said the rest a second later.
+            // `reploff` advances only after a command is processed (`commandProcessed`), and
+            // `replicationSendAck` runs during GETACK. Recorded replicas accordingly replied with
+            // the offset before GETACK, and acknowledged the rest a second later.
             ReplOp::GetAck => self.send_primary(Command::ReplConfAck(before.into()), turn),
             ReplOp::HandOver(target) => self.told_of_failover(target, turn),
             ReplOp::HandOverOff => self.stop_holding(turn),
             ReplOp::TakeOver(replica) => self.told_to_take_over(replica, turn),
-            // Who reads a stream on a replica waits for what its primary adds.
+            // A client can block in XREAD on a replica.
             ReplOp::XAdd(key, _) if !self.blocked.is_empty() => self.serve_stream(key, turn),
             ReplOp::Ping
             | ReplOp::Publish(..)

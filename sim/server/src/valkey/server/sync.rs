@@ -1,4 +1,4 @@
-//! Synchronization: `PSYNC` at the node that is asked, and full resynchronizations.
+//! The serving side of `PSYNC`, and both sides of a full resync.
 
 use super::handshake::ReplState;
 use super::replicas::{Replica, ReplicaState};
@@ -13,12 +13,11 @@ use crate::valkey::note::{LoadedFrom, Note, Resync};
 use crate::valkey::replication::{ReplId, SnapshotId};
 
 impl Server {
-    /// `syncCommand` (8.0.1, replication.c:1034). `None` where the reply comes later or has been
-    /// sent.
+    /// `syncCommand` (8.0.1, replication.c:1034). Returns `None` if the reply has been sent or
+    /// comes later.
     ///
-    /// Under [`Promotion::Idempotent`] a node that was promoted by this request goes on as it did
-    /// then if it is asked again under the same replication id, which only the old primary has
-    /// and asks for.
+    /// Under [`Promotion::Idempotent`], a promoted node accepts a repeated request with the same
+    /// replication ID. Only the old primary sends that ID with FAILOVER.
     pub(super) fn sync_command(
         &mut self,
         (slot, tag): (ConnSlot, Tag),
@@ -31,8 +30,7 @@ impl Server {
             return None;
         }
         if failover {
-            // In every version neither the offset is looked at, nor the link, nor who asks, nor
-            // whether there is a failover at all.
+            // No version checks the offset, the link, the sender, or whether a failover is running.
             if self.primary.is_none() {
                 let again =
                     replid.is_some() && replid == self.promoted_from && replid == self.replid2;
@@ -99,7 +97,7 @@ impl Server {
             self.reply(slot, tag, Reply::DualChannelSync, turn);
         }
         if self.backlog.is_missing() {
-            // `syncCommand` (8.0.1, replication.c): a new backlog begins a new history.
+            // `syncCommand` (8.0.1, replication.c): a new backlog gets a new replication ID.
             self.replid = self.new_replid();
             self.replid2 = None;
             self.backlog.start_at(self.offset);
@@ -136,7 +134,7 @@ impl Server {
         }
     }
 
-    /// `startBgsaveForReplication`: one snapshot of the current data for every replica that waits.
+    /// `startBgsaveForReplication`: takes one snapshot for all waiting replicas.
     pub(super) fn start_save(&mut self, turn: &mut Turn<'_>) {
         let snapshot = turn.snapshots.keep(&self.data);
         let (replid, offset) = (self.replid, self.offset);
@@ -174,7 +172,7 @@ impl Server {
         }
     }
 
-    /// The snapshot has come, to who reads it.
+    /// Handles the arrival of the snapshot at a replica.
     pub(super) fn snapshot_arrives(&mut self, snapshot: SnapshotId, turn: &mut Turn<'_>) {
         let ReplState::Transfer(replid, offset) = self.link.repl_state else {
             return;
@@ -187,15 +185,14 @@ impl Server {
         };
         match turn.behaviour.snapshot_reader {
             SnapshotReader::EventLoop => self.load_snapshot(turn),
-            // At the next `replicationCron`.
+            // The next `replicationCron` loads it.
             SnapshotReader::Thread => {}
         }
     }
 
-    /// The old data goes, the new is loaded, which takes a while (`readSyncBulkPayload`, 8.0.1,
-    /// replication.c). Now, and not before, the history that the node had is over: its replicas
-    /// must synchronize with it again, and it cannot go on from where it was
-    /// (`replicationAttachToNewPrimary`, 8.0.1, replication.c:1981).
+    /// Replaces the dataset with the snapshot and starts loading (`readSyncBulkPayload`, 8.0.1,
+    /// replication.c). Only at this point does the node drop its cached primary and disconnect its
+    /// replicas (`replicationAttachToNewPrimary`, 8.0.1, replication.c:1981).
     pub(super) fn load_snapshot(&mut self, turn: &mut Turn<'_>) {
         let ReplState::Received {
             replid,

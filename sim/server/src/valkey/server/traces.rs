@@ -5,7 +5,7 @@ use crate::valkey::message::{Belief, LinkState, Role};
 use crate::valkey::note::{Claim, FailoverEnd, Note};
 
 impl Server {
-    /// What the node believes of itself.
+    /// Returns the node's role, failover state and link state.
     #[inline]
     pub fn belief(&self) -> Belief {
         Belief {
@@ -23,7 +23,7 @@ impl Server {
         }
     }
 
-    /// In a cluster, what the node tells the others that it serves.
+    /// Returns the slots and epoch that the node advertises, in cluster mode.
     pub fn claim(&self) -> Option<Claim> {
         self.cluster.as_ref().map(|cluster| cluster.claim())
     }

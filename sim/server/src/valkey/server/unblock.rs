@@ -8,8 +8,8 @@ use crate::valkey::error::ErrorKind;
 use crate::valkey::message::Reply;
 
 impl Server {
-    /// `CLIENT UNBLOCK` (8.0.1, networking.c:3483 `clientCommand`): one for a client that was
-    /// blocked, else zero. `None` if it was the end of the process.
+    /// `CLIENT UNBLOCK` (8.0.1, networking.c:3483 `clientCommand`) replies 1 if the client was
+    /// blocked, and 0 otherwise. Returns `None` if the process panics.
     pub(super) fn client_unblock(
         &mut self,
         target: ConnSlot,

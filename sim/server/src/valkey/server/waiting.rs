@@ -1,5 +1,6 @@
-//! Clients that wait, in the order in which they came. Thousands may, so none of what is done
-//! with one of them takes longer the more there are.
+//! FIFO queues of postponed and blocked clients.
+//!
+//! Thousands of clients can wait, so no operation on one of them scans a queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -8,7 +9,7 @@ use super::ConnSlot;
 use super::client::Blocked;
 use rebound_engine::Time;
 
-/// Where a client stands in a line. Those that came later stand further behind.
+/// A position in a wait queue. Later arrivals have higher tickets.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Place(u64);
 
@@ -17,7 +18,7 @@ impl Place {
     const LAST: Place = Place(u64::MAX);
 }
 
-/// Clients in the order in which they came.
+/// A FIFO queue of clients that supports removal by ticket.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Line {
     places: BTreeMap<Place, ConnSlot>,
@@ -30,14 +31,13 @@ impl Line {
         self.next = 0;
     }
 
-    /// Counts from the first again if nobody waits.
+    /// Restarts the ticket numbers if the queue is empty.
     pub(super) fn begin_anew(&mut self) {
         if self.places.is_empty() {
             self.next = 0;
         }
     }
 
-    /// A client comes: behind all others.
     pub(super) fn join(&mut self, slot: ConnSlot) -> Place {
         let place = Place(self.next);
         self.next += 1;
@@ -45,12 +45,10 @@ impl Line {
         place
     }
 
-    /// A client goes.
     pub(super) fn leave(&mut self, place: Place) {
         self.places.remove(&place);
     }
 
-    /// The first of them, who goes.
     #[inline]
     pub(super) fn pop(&mut self) -> Option<ConnSlot> {
         self.places.pop_first().map(|(_, slot)| slot)
@@ -66,15 +64,15 @@ impl Line {
     }
 }
 
-/// Clients in a blocking command, and what each waits for.
+/// The clients in a blocking command, indexed by what they wait for.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct BlockedLine {
     line: Line,
-    /// When commands give up that do so at all.
+    /// The commands that have a timeout, by deadline.
     deadlines: BTreeSet<(Time, Place)>,
-    /// Those that wait for a list or a stream, by key.
+    /// The clients that wait for a list or a stream, by key.
     keys: BTreeSet<(u32, Place)>,
-    /// Those in `WAIT`, by how many replicas must acknowledge which offset.
+    /// The clients in `WAIT`, by required number of replicas and offset.
     acknowledgements: BTreeSet<(u8, u64, Place)>,
 }
 
@@ -86,7 +84,6 @@ impl BlockedLine {
         self.acknowledgements.clear();
     }
 
-    /// A client blocks in this.
     pub(super) fn join(&mut self, slot: ConnSlot, blocked: Blocked) -> Place {
         let place = self.line.join(slot);
         let (wanted, until) = wants(blocked);
@@ -100,7 +97,7 @@ impl BlockedLine {
         place
     }
 
-    /// A client that blocked in this does no longer.
+    /// Removes a client. `blocked` must be the value with which it was added.
     pub(super) fn leave(&mut self, place: Place, blocked: Blocked) {
         self.line.leave(place);
         let (wanted, until) = wants(blocked);
@@ -122,13 +119,14 @@ impl BlockedLine {
         self.line.len()
     }
 
-    /// When the first of their commands gives up.
+    /// Returns the earliest deadline, or [`Time::NEVER`].
     pub(super) fn next_deadline(&self) -> Time {
         self.deadlines.first().map_or(Time::NEVER, |(at, _)| *at)
     }
 
-    /// Those whose command has given up by now, and those in `WAIT` that have enough replicas: the last
-    /// that came first. `acknowledged` says how many have an offset, which are no more for a later one.
+    /// Returns the clients that have timed out, and those in `WAIT` that have enough replicas,
+    /// newest first. `acknowledged` counts the replicas at an offset, and must not increase with
+    /// the offset.
     pub(super) fn due(&self, now: Time, acknowledged: impl Fn(u64) -> u32) -> Vec<ConnSlot> {
         let over = self.deadlines.range(..=(now, Place::LAST));
         let mut due: Vec<Place> = over.map(|(_, place)| *place).collect();
@@ -154,26 +152,26 @@ impl BlockedLine {
         slots.copied().collect()
     }
 
-    /// Those that wait for a key, the first that came first.
+    /// Returns the clients that wait for `key`, oldest first.
     pub(super) fn on_key(&self, key: u32) -> impl Iterator<Item = ConnSlot> {
         let waiting = self.keys.range((key, Place::FIRST)..=(key, Place::LAST));
         waiting.filter_map(|(_, place)| self.line.places.get(place).copied())
     }
 
-    /// All of them, the last that came first.
+    /// Returns all clients, newest first.
     pub(super) fn backward(&self) -> Vec<ConnSlot> {
         self.line.places.values().rev().copied().collect()
     }
 }
 
-/// What a blocking command waits for.
+/// The condition that a blocking command waits for.
 enum Wanted {
     Key(u32),
-    /// That this many replicas acknowledge this offset.
+    /// This many replicas must acknowledge this offset.
     Replicas(u8, u64),
 }
 
-/// What a blocking command waits for, and when it gives up.
+/// Returns the condition and the deadline of a blocking command.
 fn wants(blocked: Blocked) -> (Wanted, Time) {
     match blocked {
         Blocked::List { key, until, .. } | Blocked::Stream { key, until, .. } => {

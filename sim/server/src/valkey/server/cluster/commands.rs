@@ -17,7 +17,7 @@ use crate::valkey::topology::TopologyRange;
 use rebound_engine::Time;
 
 impl Server {
-    /// `ASKING`: for the next command.
+    /// `ASKING`
     pub(in crate::valkey::server) fn asking_command(&mut self, slot: ConnSlot) -> Reply {
         if self.cluster.is_none() {
             return Reply::Error(ErrorKind::ClusterDisabled);
@@ -101,7 +101,7 @@ impl Server {
         }
     }
 
-    /// `delKeysInSlot`: the keys of slots that were lost go, on the replicas too.
+    /// `delKeysInSlot`: deletes the keys of lost slots, and propagates the deletions.
     pub(super) fn delete_keys_in(&mut self, slots: &SlotSet, now: Time) {
         let Some(cluster) = &self.cluster else { return };
         let lost = |key: &u32| slots.contains(HashSlot::of_key(*key, cluster.spec.keys_per_tag));
@@ -119,7 +119,7 @@ impl Server {
 }
 
 impl Cluster {
-    /// `clusterCommandSlots` (8.0.1, cluster.c): each range with its owner and the owner's
+    /// `clusterCommandSlots` (8.0.1, cluster.c) lists each range with its owner, and the owner's
     /// replicas that are not failed and have reported an offset (`isNodeAvailable`).
     fn topology(&mut self, turn: &mut Turn<'_>) -> TopologyId {
         let owned = self.owners.ranges().into_iter();
@@ -149,8 +149,8 @@ impl Cluster {
             .collect()
     }
 
-    /// `clusterParseSetSlotCommand` and `clusterCommandSetSlot` (8.0.1, cluster_legacy.c). That
-    /// 8.0 has replicas acknowledge the command first is left out.
+    /// `clusterParseSetSlotCommand` and `clusterCommandSetSlot` (8.0.1, cluster_legacy.c). The
+    /// model omits that 8.0 first replicates the command and waits for acknowledgements.
     fn setslot_command(
         &mut self,
         slot: HashSlot,
@@ -186,8 +186,8 @@ impl Cluster {
         Ok(Reply::Ok)
     }
 
-    /// `CLUSTER SETSLOT … NODE`: only the node that was importing the slot takes a new epoch, by
-    /// which others will believe it.
+    /// `CLUSTER SETSLOT … NODE`. Only the importing node bumps its epoch, which makes the others
+    /// accept its claim.
     fn assign_slot(&mut self, slot: HashSlot, node: NodeId, occupied: bool, turn: &mut Turn<'_>) {
         if !occupied {
             set_partner(&mut self.migrating, slot, None);

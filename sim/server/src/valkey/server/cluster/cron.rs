@@ -10,10 +10,10 @@ use crate::valkey::note::{ClusterEvent, ClusterHealth};
 use crate::valkey::server::Turn;
 use rebound_engine::{Calm, Duration};
 
-/// Nodes among which the one is looked for that is to be pinged by chance.
+/// The sample size for the once-a-second random PING.
 const RANDOM_NODES: usize = 5;
 
-/// What the look at a node has come to.
+/// The result of checking a peer for timeouts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Look {
     Fine,
@@ -59,7 +59,7 @@ impl Cluster {
         }
     }
 
-    /// Once a second: of a few nodes chosen by chance, the one that was silent for longest.
+    /// Pings the longest-silent node of a random sample. Runs once a second.
     fn ping_some_node(&mut self, turn: &mut Turn<'_>) {
         let mut oldest: Option<NodeId> = None;
         let count = self.count();
@@ -82,8 +82,8 @@ impl Cluster {
         }
     }
 
-    /// Renews a connection on which nothing comes, pings who was silent for half the node
-    /// time-out, and notes who was for all of it.
+    /// Reopens a silent link, pings a peer after half the node timeout, and marks it `PFAIL` after
+    /// the whole timeout.
     fn look_at(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> Look {
         if !self.knows(peer) {
             return Look::Fine;
@@ -127,8 +127,8 @@ impl Cluster {
         Look::PossiblyFailing
     }
 
-    /// Whether a connection is renewed on which a PING and everything else have been missing for
-    /// so long: both for half the node time-out, or from 9.2 on the PING for all of it.
+    /// Returns whether to reopen a link. Both the PONG and all other data must be missing for half
+    /// the node timeout. Since 9.2 a PONG that is missing for the whole timeout also suffices.
     fn is_given_up(&self, waited: Duration, silence: Duration, turn: &Turn<'_>) -> bool {
         let timeout = turn.config.cluster_node_timeout;
         let half = Duration(timeout.0 / 2);
@@ -138,7 +138,7 @@ impl Cluster {
 
     pub(super) fn before_sleep(&mut self, turn: &mut Turn<'_>) {
         let todo = std::mem::take(&mut self.todo);
-        // From 9.0 on the cluster is down before the election is planned.
+        // Since 9.0 the cluster state is updated before the election is scheduled.
         let state_first = turn.behaviour.cluster.planned_at_fail;
         if todo.update_state && state_first {
             self.update_state(turn);

@@ -1,4 +1,4 @@
-//! A replica gets itself elected (`clusterHandleReplicaFailover`,
+//! The candidate's side of a cluster election (`clusterHandleReplicaFailover`,
 //! `clusterFailoverReplaceYourPrimary`, 8.0.1, cluster_legacy.c).
 
 use super::packet::{Body, Packet};
@@ -16,19 +16,19 @@ use rebound_engine::{Duration, Time};
 /// A replica's election (`failover_auth_…`).
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Election {
-    /// When it begins (`failover_auth_time`); none if none is planned.
+    /// `failover_auth_time`: the start time, or `None` if no election is scheduled.
     pub(super) at: Option<Time>,
-    /// Whose votes have come (`failover_auth_count` is how many).
+    /// The voters that have voted (`failover_auth_count`).
     voted: Vec<NodeId>,
-    /// Who has refused (`failover_auth_nack_count`, 9.2).
+    /// The voters that have refused (`failover_auth_nack_count`, 9.2).
     refused: Vec<NodeId>,
-    /// Whether votes have been asked for.
+    /// `failover_auth_sent`
     sent: bool,
-    /// What has added to its delay.
+    /// The rank that is included in `at`.
     rank: Rank,
-    /// Under which epoch.
+    /// `failover_auth_epoch`
     epoch: u64,
-    /// What has been said last about why there is none (`cant_failover_reason`).
+    /// `cant_failover_reason`: the last reason traced.
     cannot: Option<CannotFailOver>,
 }
 
@@ -42,9 +42,8 @@ impl Election {
 const OPERATION_TIMEOUT: Duration = Duration::millis(2_000);
 
 impl Cluster {
-    /// `clusterHandleReplicaFailover` (8.0.1, cluster_legacy.c:4511): plans an election, begins
-    /// it, and takes over when it is won; called from `clusterCron` and whenever something has
-    /// changed that matters to it.
+    /// `clusterHandleReplicaFailover` (8.0.1, cluster_legacy.c:4511) schedules an election, starts
+    /// it, and takes over once it is won. It runs in `clusterCron` and after every relevant change.
     pub(super) fn handle_replica_failover(&mut self, turn: &mut Turn<'_>) {
         self.todo.handle_failover = false;
         let now = turn.now;
@@ -94,14 +93,14 @@ impl Cluster {
         }
     }
 
-    /// `clusterLogCantFailover` (8.0.1, cluster_legacy.c): says why, once for each reason.
+    /// `clusterLogCantFailover` (8.0.1, cluster_legacy.c) traces the reason whenever it changes.
     fn cannot_fail_over(&mut self, why: CannotFailOver, turn: &mut Turn<'_>) {
         if self.election.cannot.replace(why) != Some(why) {
             self.note(ClusterEvent::CannotFailOver { why }, turn);
         }
     }
 
-    /// Whether the replica's data is recent enough for an automatic failover
+    /// Returns whether the replica's data are recent enough for an automatic failover
     /// (`cluster-replica-validity-factor`).
     fn data_is_recent(&self, turn: &Turn<'_>) -> bool {
         let config = &*turn.config;
@@ -121,8 +120,8 @@ impl Cluster {
         })
     }
 
-    /// Plans an election: after a while, so that the FAIL can spread, or at once if it is a manual
-    /// failover's. Whether it may begin in this turn.
+    /// Schedules an election. An automatic one is delayed so that the FAIL can spread. Returns
+    /// whether the election may start in this turn.
     fn plan_election(&mut self, turn: &mut Turn<'_>) -> bool {
         let rules = &turn.behaviour.cluster;
         let Some(wait) = Wait::by(rules, turn.config.cluster_node_timeout) else {
@@ -166,7 +165,8 @@ impl Cluster {
         in_one_turn
     }
 
-    /// Others may have reported more data since, or a primary may have failed or come back.
+    /// Reschedules the election if the rank has changed, because siblings have reported new offsets
+    /// or another primary has failed or recovered.
     fn follow_rank(&mut self, turn: &mut Turn<'_>) {
         let (old, Some(at)) = (self.election.rank, self.election.at) else {
             return;
@@ -189,8 +189,8 @@ impl Cluster {
         }
     }
 
-    /// `clusterRequestFailoverAuth`: asks everybody for a vote, under a new epoch. Who has not
-    /// heard of the FAIL votes for the best replica all the same (9.1).
+    /// `clusterRequestFailoverAuth` requests votes from all nodes under a new epoch. Since 9.1,
+    /// voters that have not seen the FAIL still vote for the best-ranked replica.
     fn request_failover_auth(&mut self, turn: &mut Turn<'_>) {
         self.current_epoch += 1;
         self.election.epoch = self.current_epoch;
@@ -206,8 +206,8 @@ impl Cluster {
         self.note(ClusterEvent::ElectionStarted { epoch }, turn);
     }
 
-    /// Gives up the election that is under way, if there is one; the next call of
-    /// `clusterHandleReplicaFailover` plans another.
+    /// Abandons the current election, if any. The next `clusterHandleReplicaFailover` schedules
+    /// another.
     pub(super) fn reset_election(&mut self, why: ElectionReset, turn: &mut Turn<'_>) {
         if self.election.at.take().is_some() {
             let epoch = self.election.epoch;
@@ -216,8 +216,8 @@ impl Cluster {
         }
     }
 
-    /// A primary has an epoch that is greater than was known. An election under that one or an
-    /// earlier one cannot be won (PR 1339).
+    /// Handles a primary's new config epoch. An election in that epoch or an earlier one cannot be
+    /// won (PR 1339).
     pub(super) fn epoch_was_taken(&mut self, epoch: u64, turn: &mut Turn<'_>) {
         if turn.behaviour.cluster.reset_by_foreign_epoch
             && self.election.sent
@@ -227,8 +227,8 @@ impl Cluster {
         }
     }
 
-    /// A vote; it counts if it is a voter's, and for this election or a later one. Between a planned
-    /// election and its request, the epoch is that of the last one, and so may the vote be.
+    /// Counts a vote if it is from a voting primary, and for this election's epoch or a later one.
+    /// Until a scheduled election sends its request, that epoch is still the previous election's.
     pub(super) fn failover_auth_arrives(
         &mut self,
         sender: NodeId,
@@ -251,8 +251,8 @@ impl Cluster {
         }
     }
 
-    /// A refusal (`clusterProcessFailoverAuthNack`, 9.2). If those who have neither refused nor
-    /// failed are no majority, the election is held again.
+    /// Counts a refusal (`clusterProcessFailoverAuthNack`, 9.2). The election restarts if the
+    /// voters that have neither refused nor failed are not a majority.
     pub(super) fn failover_refusal_arrives(
         &mut self,
         sender: NodeId,
@@ -278,7 +278,7 @@ impl Cluster {
         }
     }
 
-    /// How many votes the election can still come to.
+    /// Returns the highest number of votes that the election can still reach.
     fn votes_within_reach(&self, rule: LostElection) -> u32 {
         match rule {
             LostElection::ByNumbers => {
@@ -302,13 +302,13 @@ impl Cluster {
         let myself = self.node_mut(me);
         myself.config_epoch = myself.config_epoch.max(epoch);
         self.note(ClusterEvent::ElectionWon { epoch }, turn);
-        // Since PR 1711 (8.1). Without it, 8.0 only logs about an election that is over.
+        // Since PR 1711 (8.1). Without it, 8.0 merely logs about a finished election.
         self.election.at = None;
         self.replace_your_primary(turn);
     }
 
     /// `clusterFailoverReplaceYourPrimary` (8.0.1, cluster_legacy.c:4473): the node becomes a
-    /// primary, takes its primary's slots in its own table, and tells everybody.
+    /// primary, takes its old primary's slots in its own table, and broadcasts the change.
     pub(super) fn replace_your_primary(&mut self, turn: &mut Turn<'_>) {
         let Some(old) = self.myself().replicaof else {
             return;
@@ -321,10 +321,11 @@ impl Cluster {
         self.update_state(turn);
         self.save_config();
         match turn.behaviour.cluster.news {
-            // The manual failover has not ended yet, so this PONG says PAUSED.
+            // The manual failover has not ended yet, so this PONG carries PAUSED.
             News::WithNextPing => self.broadcast_pong(Audience::All, turn),
-            // `CLUSTER_TODO_BROADCAST_ALL`. An election is won inside `clusterBeforeSleep`, so an idle
-            // node tells of it with its next cron (measured with 8.1.1 and 9.1.0: after 4 to 101 ms).
+            // `CLUSTER_TODO_BROADCAST_ALL`. An election is won inside `clusterBeforeSleep`, so an
+            // idle node broadcasts with its next cron (measured with 8.1.1 and 9.1.0: after 4 to
+            // 101 ms).
             News::AtOnce | News::AlsoOfSubReplicas => self.todo.broadcast = true,
         }
         self.reset_manual_failover(turn);

@@ -1,4 +1,4 @@
-//! Epochs that a node gives itself (`clusterBumpConfigEpochWithoutConsensus`,
+//! Config epochs that a node takes without a vote (`clusterBumpConfigEpochWithoutConsensus`,
 //! `clusterHandleConfigEpochCollision`, 8.0.1, cluster_legacy.c).
 
 use super::Cluster;
@@ -10,8 +10,8 @@ use crate::valkey::note::ClusterEvent;
 use crate::valkey::server::Turn;
 
 impl Cluster {
-    /// `clusterBumpConfigEpochWithoutConsensus`: a new epoch, unless the node has the greatest
-    /// already. Whether it has taken one.
+    /// `clusterBumpConfigEpochWithoutConsensus` takes a new epoch, unless the node already has the
+    /// greatest. Returns whether it took one.
     pub(super) fn bump_config_epoch(&mut self, turn: &mut Turn<'_>) -> bool {
         let greatest = self.nodes.iter().map(|node| node.config_epoch).max();
         let greatest = greatest.unwrap_or(0).max(self.current_epoch);
@@ -33,9 +33,8 @@ impl Cluster {
         self.note(ClusterEvent::EpochTaken { epoch, claim }, turn);
     }
 
-    /// `clusterHandleConfigEpochCollision`: of two primaries with the same epoch, that with the
-    /// smaller id takes a new one. Ids are random in Valkey; here they are in the scenario's
-    /// order.
+    /// `clusterHandleConfigEpochCollision`: of two primaries with the same epoch, the one with the
+    /// smaller ID takes a new one. Node IDs are random in Valkey, and in scenario order here.
     pub(super) fn handle_config_epoch_collision(
         &mut self,
         sender: NodeId,

@@ -1,5 +1,6 @@
-//! How nodes agree that one of them is failed (`clusterProcessGossipSection`,
-//! `markNodeAsFailingIfNeeded`, `clearNodeFailureIfNeeded`, 8.0.1, cluster_legacy.c).
+//! Failure detection: failure reports, and the transition from `PFAIL` to `FAIL`
+//! (`clusterProcessGossipSection`, `markNodeAsFailingIfNeeded`, `clearNodeFailureIfNeeded`, 8.0.1,
+//! cluster_legacy.c).
 
 use super::Cluster;
 use super::node::Health;
@@ -42,8 +43,8 @@ impl Cluster {
                 if voter || rules.failure_reports != FailureReports::OfAll {
                     node.remove_report(sender);
                 }
-                // A node of which nothing is known to the contrary was heard of when others heard
-                // of it; clocks may differ by half a second.
+                // Without evidence of a failure, adopt the sender's PONG time. Clocks may differ by
+                // 500 ms.
                 let heard = Time::ZERO + Duration::secs(u64::from(said.pong_received));
                 let believed = rules.gossip_about_lost || node.health == Health::Reachable;
                 if believed
@@ -65,8 +66,8 @@ impl Cluster {
         }
     }
 
-    /// `markNodeAsFailingIfNeeded`: a node that this one cannot reach is failed if a majority of
-    /// the primaries cannot either; everybody is told.
+    /// `markNodeAsFailingIfNeeded`: a `PFAIL` node becomes `FAIL` once a majority of the primaries
+    /// report it. The result is broadcast.
     pub(super) fn mark_node_as_failing_if_needed(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
         let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
         if self.node(peer).health != Health::PossiblyFailing {
@@ -85,8 +86,8 @@ impl Cluster {
         self.send_fail(peer, turn);
     }
 
-    /// `markNodeAsFailing`: a replica whose primary that is says so from now on (9.1), and sees to
-    /// its election in this turn (9.0).
+    /// `markNodeAsFailing`. If the node is this replica's primary, the replica sets its
+    /// primary-failed flag (9.1) and schedules its election in this turn (9.0).
     fn mark_node_as_failing(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
         let rules = &turn.behaviour.cluster;
         let node = self.node_mut(peer);
@@ -102,16 +103,16 @@ impl Cluster {
         self.todo.save_config = true;
     }
 
-    /// A FAIL: somebody has seen the majority.
+    /// Handles a FAIL message, whose sender has counted a majority.
     pub(super) fn fail_arrives(&mut self, about: NodeId, turn: &mut Turn<'_>) {
         if about != self.me && self.knows(about) && !self.node(about).is_failed() {
             self.mark_node_as_failing(about, turn);
         }
     }
 
-    /// `clearNodeFailureIfNeeded`: a failed node answers again. A replica, or a primary without
-    /// slots, is taken back at once; a primary whose slots nobody has taken after twice the node
-    /// time-out (`CLUSTER_FAIL_UNDO_TIME_MULT`).
+    /// `clearNodeFailureIfNeeded`, for a `FAIL` node that replies again. A replica or a slotless
+    /// primary is cleared at once. A primary that still has slots is cleared after twice the node
+    /// timeout (`CLUSTER_FAIL_UNDO_TIME_MULT`).
     pub(super) fn clear_node_failure_if_needed(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
         let patience = turn.config.cluster_node_timeout.times(2);
         let node = self.node_mut(peer);

@@ -1,4 +1,4 @@
-//! How a cluster begins, and what of it survives a crash (`nodes.conf`: `clusterSaveConfig` and
+//! A cluster's initial state, node startup, and `nodes.conf` (`clusterSaveConfig` and
 //! `clusterLoadConfig`, 8.0.1, cluster_legacy.c).
 
 use std::sync::Arc;
@@ -16,21 +16,20 @@ use crate::valkey::server::Turn;
 use crate::valkey::server::boot::{INITIAL_OFFSET, Start};
 use rebound_engine::{Calm, Duration};
 
-/// What the nodes of a cluster agree on at the start, as if `valkey-cli --cluster create` had
-/// just formed it.
+/// The initial state of a cluster, as if `valkey-cli --cluster create` had just formed it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ClusterSpec {
-    /// Each node's slots: first and last of each range.
+    /// Each node's slots, as inclusive ranges.
     pub slots: Vec<Vec<(HashSlot, HashSlot)>>,
-    /// Each node's primary; none for a primary.
+    /// Each node's primary, or `None` for a primary.
     pub replica_of: Vec<Option<NodeId>>,
-    /// Which nodes are clusters of their own, that know nobody.
+    /// For each node, `true` if it starts outside the cluster and knows no other node.
     pub alone: Vec<bool>,
-    /// Whether they have found the rest in `nodes.conf`, and were not just brought together.
+    /// The nodes loaded this state from `nodes.conf`, rather than being joined just now.
     pub loaded: bool,
-    /// How many neighbouring keys share a hash tag, and so a slot.
+    /// The number of consecutive keys that share a hash tag, and so a slot.
     pub keys_per_tag: u32,
-    /// Whether slots may be given to other shards, and what was written to their keys with them.
+    /// Slots can move to other shards in this run, so writes are tracked by key.
     pub slots_move: bool,
 }
 
@@ -42,7 +41,7 @@ struct Line {
     shard: NodeId,
     health: Health,
     config_epoch: u64,
-    /// Whether a PING was unanswered.
+    /// A PING was outstanding.
     pinged: bool,
 }
 
@@ -92,8 +91,8 @@ impl Cluster {
         cluster
     }
 
-    /// The cluster as `valkey-cli --cluster create` leaves it: every node knows all, and has had
-    /// an epoch of its own, primaries first (`CLUSTER SET-CONFIG-EPOCH` while all were alone).
+    /// Builds the state that `valkey-cli --cluster create` leaves. Every node knows all others and
+    /// has a distinct epoch, primaries first (`CLUSTER SET-CONFIG-EPOCH` before they met).
     pub(in crate::valkey::server) fn form(&mut self) {
         let spec = self.spec.clone();
         self.forget_process();
@@ -136,7 +135,7 @@ impl Cluster {
         self.save_config();
     }
 
-    /// The primary that a node follows, at once or through others: cluster mode knows no chains.
+    /// Returns the primary at the top of a node's replication chain. Cluster mode flattens chains.
     fn root(&self, mut node: NodeId) -> NodeId {
         while let Some(primary) = self.spec.replica_of[usize::from(node.0)] {
             node = primary;
@@ -144,8 +143,8 @@ impl Cluster {
         node
     }
 
-    /// Forgets what a process has in memory. Each field is named, so that a new one does not
-    /// compile until it is decided whether it outlives the process, and the run.
+    /// Clears the process's memory. The pattern names every field, so a new one does not compile
+    /// until it is classified as volatile or persistent.
     pub(in crate::valkey::server) fn forget_process(&mut self) {
         let Cluster {
             me: _,
@@ -165,7 +164,7 @@ impl Cluster {
             jobs,
             migrated,
             bans,
-            // As `boot` finds them in `nodes.conf`, which `form` writes anew for each run.
+            // `boot` loads these from `nodes.conf`, which `form` rewrites for each run.
             disk: _,
             nodes: _,
             owners: _,
@@ -195,11 +194,11 @@ impl Cluster {
         bans.clear();
     }
 
-    /// Starts the process: loads `nodes.conf`. Returns the node's primary.
+    /// Loads `nodes.conf` at process start, and returns the node's primary.
     ///
-    /// At the run's start the cluster is up. The last command was `CLUSTER REPLICATE`, and replicas
-    /// have yet to tell the others (`clusterCommand`, 8.0.1, cluster_legacy.c:6666). To a node that
-    /// is started again the cluster is down until it has looked (`clusterInit`).
+    /// At time zero the cluster is up. The last command was `CLUSTER REPLICATE`, which replicas
+    /// have yet to broadcast (`clusterCommand`, 8.0.1, cluster_legacy.c:6666). A restarted node
+    /// considers the cluster down until its first state update (`clusterInit`).
     pub(in crate::valkey::server) fn boot(
         &mut self,
         start: Start,
@@ -208,7 +207,7 @@ impl Cluster {
         let now = turn.now;
         let loaded = start == Start::Now || self.spec.loaded;
         self.load_config(loaded, turn);
-        // Slots come first when a cluster is formed, and replicas when the file is read.
+        // A new cluster assigns slots before replicas, but `nodes.conf` can list replicas first.
         self.find_who_takes_replicas(loaded);
         match start {
             Start::Now => {
@@ -237,8 +236,8 @@ impl Cluster {
         self.myself().replicaof
     }
 
-    /// The cluster is older than the run: when the node last pinged each other one is chance. It
-    /// pings some node each second, and who was silent for half the node time-out.
+    /// Randomises the age of each peer's last PONG, for a cluster that was running before time
+    /// zero. A node pings one peer each second, and any that is silent for half the node timeout.
     fn remember_pings(&mut self, turn: &mut Turn<'_>) {
         self.iteration = turn.chance.below("cron", 10, Calm::Always(0));
         let half = turn.config.cluster_node_timeout.0 / 2;
@@ -251,8 +250,8 @@ impl Cluster {
         }
     }
 
-    /// `clusterLoadConfig`: times are not in the file, only whether there were any. Replicas have no
-    /// epoch of their own (redis PR 10798).
+    /// `clusterLoadConfig`. Timestamps are not restored, only whether they were set. Replicas have
+    /// no epoch of their own (redis PR 10798).
     fn load_config(&mut self, loaded: bool, turn: &Turn<'_>) {
         let (now, rules) = (turn.now, &turn.behaviour.cluster);
         self.owners.clone_from(&self.disk.owners);

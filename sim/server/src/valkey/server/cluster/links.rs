@@ -1,6 +1,6 @@
-//! The connections of the bus that a node opens, one to each other node (`clusterLink`).
+//! A node's outbound cluster bus links, one to each peer (`clusterLink`).
 //!
-//! Those that others open to it are the driver's business: the node only answers on them.
+//! The driver manages inbound links. The node only replies on them.
 
 use super::node::LinkState;
 use super::{Cluster, Way};
@@ -13,16 +13,16 @@ use rebound_engine::Duration;
 const CRON: Duration = Duration::millis(100);
 
 impl Cluster {
-    /// How many lost nodes a `clusterCron` dials of which nothing else says that it should
-    /// (PR 2154): as many as can be dialled ten times in half the node time-out, in whole tens.
+    /// Returns the budget of extra reconnects in one `clusterCron` (PR 2154). It allows ten
+    /// attempts per node in half the node timeout, rounded down to a multiple of ten.
     pub(super) fn dials_in_a_cron(&self, node_timeout: Duration) -> i64 {
         let half = (node_timeout.0 / 2).max(1);
         (self.count() as u64 * CRON.0 / half * 10) as i64
     }
 
-    /// `clusterNodeCronHandleReconnect`: opens missing connections, from 9.0 on only to a node that
-    /// is connected itself, or was not dialled for a twentieth of the node time-out, or while the
-    /// cron's budget is not zero. (It can fall below, and then is not zero either.)
+    /// `clusterNodeCronHandleReconnect` opens a missing link. Since 9.0 it does so only if the peer
+    /// has an inbound link, the last attempt is a twentieth of the node timeout old, or the budget
+    /// is non-zero. As in Valkey, a negative budget counts as non-zero.
     pub(super) fn handle_reconnect(&mut self, peer: NodeId, budget: &mut i64, turn: &mut Turn<'_>) {
         let (now, pause) = (turn.now, turn.config.cluster_node_timeout.0 / 20);
         let node = self.node_mut(peer);
@@ -41,8 +41,8 @@ impl Cluster {
         }
     }
 
-    /// `clusterLinkConnectHandler`: PING or MEET at once, behind what has been waiting. One that was
-    /// unanswered on an earlier connection counts from when that was sent.
+    /// `clusterLinkConnectHandler` sends the queued messages, then PING or MEET. A PING that was
+    /// outstanding on an earlier link keeps its send time.
     pub(super) fn link_connected(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
         let link = &mut self.node_mut(peer).link;
         if link.state != LinkState::Connecting {
@@ -66,14 +66,14 @@ impl Cluster {
         }
     }
 
-    /// A connection that this node has opened is over or could not be made (`freeClusterLink`).
+    /// Resets an outbound link that has closed or failed to connect (`freeClusterLink`).
     pub(super) fn link_lost(&mut self, peer: NodeId) {
         let link = &mut self.node_mut(peer).link;
         link.state = LinkState::None;
         link.queue.clear();
     }
 
-    /// `freeClusterLink` of a connection that this node has opened.
+    /// Closes an outbound link (`freeClusterLink`).
     pub(super) fn free_link(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
         turn.effects.push(Effect::BusClose(peer, Way::Out));
         self.link_lost(peer);
@@ -87,8 +87,7 @@ impl Cluster {
         self.node(peer).link.state == LinkState::Connected
     }
 
-    /// `clusterSendMessage`: nothing if there is no connection; on one that is being made it
-    /// waits.
+    /// `clusterSendMessage` drops the message if there is no link, and queues it while connecting.
     pub(super) fn send_message(
         &mut self,
         peer: NodeId,

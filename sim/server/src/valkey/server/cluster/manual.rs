@@ -1,4 +1,4 @@
-//! Manual failovers: `CLUSTER FAILOVER` at a replica, and what its primary does
+//! Manual failover (`CLUSTER FAILOVER`), on the replica and on its primary
 //! (`clusterHandleManualFailover`, `manualFailoverCheckTimeout`, `resetManualFailover`, 8.0.1,
 //! cluster_legacy.c:4776–4855).
 
@@ -16,25 +16,26 @@ use rebound_engine::{Duration, Time};
 /// A manual failover (`mf_…`).
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct ManualFailover {
-    /// When it is given up (`mf_end`); `None` if there is none.
+    /// `mf_end`: the deadline, or `None` if no manual failover is running.
     pub(super) end: Option<Time>,
     /// On the replica: its election may begin (`mf_can_start`).
     pub(super) can_start: bool,
-    /// On the primary: who takes over (`mf_replica`).
+    /// On the primary: the replica that takes over (`mf_replica`).
     pub(super) replica: Option<NodeId>,
     /// On the replica: the offset at which the primary has paused (`mf_primary_offset`).
     primary_offset: Option<u64>,
-    /// On the primary: who has asked for one, which waits for the end of a slot migration
+    /// On the primary: an MFSTART that waits for the end of a slot migration
     /// (failover-after-slots).
     waits: Option<(NodeId, Way)>,
 }
 
 /// `CLUSTER_MF_TIMEOUT`
 const TIMEOUT_BEFORE_8_1: Duration = Duration::millis(5_000);
-/// `CLUSTER_MF_PAUSE_MULT`: how many times as long the primary pauses, in case it never hears.
+/// `CLUSTER_MF_PAUSE_MULT`: the primary's pause as a multiple of the timeout. It bounds the pause
+/// if the primary never learns the outcome.
 pub(super) const PAUSE_MULT: u64 = 2;
 
-/// When a manual failover is given up.
+/// Returns the timeout of a manual failover.
 pub(super) fn timeout(turn: &Turn<'_>) -> Duration {
     if turn.behaviour.cluster.manual_timeout_option {
         turn.config.cluster_manual_failover_timeout
@@ -79,7 +80,7 @@ impl Cluster {
         Ok(Reply::Ok)
     }
 
-    /// An MFSTART: the primary pauses writes and tells the replica at which offset.
+    /// Handles MFSTART: the primary pauses writes and sends the replica its offset.
     pub(super) fn manual_failover_requested(
         &mut self,
         sender: NodeId,
@@ -106,12 +107,11 @@ impl Cluster {
         self.send_ping(sender, way, BusKind::Ping, turn);
     }
 
-    /// Whether one waits for the end of a slot migration.
     pub(super) fn manual_failover_waits(&self) -> bool {
         self.manual.waits.is_some()
     }
 
-    /// Begins what has waited for the end of a slot migration.
+    /// Starts a manual failover that was waiting for the end of a slot migration.
     pub(super) fn take_up_manual_failover(&mut self, turn: &mut Turn<'_>) {
         if !self.lets_slots_go()
             && let Some((sender, way)) = self.manual.waits.take()
@@ -120,7 +120,7 @@ impl Cluster {
         }
     }
 
-    /// On the replica: the first offset that its primary tells while it pauses.
+    /// On the replica: records the first offset that its paused primary reports.
     pub(super) fn paused_offset_arrives(&mut self, sender: NodeId, packet: &Packet) {
         if self.manual.end.is_some()
             && self.myself().replicaof == Some(sender)
@@ -132,8 +132,8 @@ impl Cluster {
         }
     }
 
-    /// `clusterHandleManualFailover`, on the replica: the election may begin once all that the
-    /// primary had written is here.
+    /// `clusterHandleManualFailover`, on the replica: the election may start once the replica has
+    /// reached the primary's paused offset.
     pub(super) fn handle_manual_failover(&mut self, turn: &mut Turn<'_>) {
         let (Some(_), false, Some(offset)) = (
             self.manual.end,
@@ -150,8 +150,8 @@ impl Cluster {
         }
     }
 
-    /// `manualFailoverCanStart` (8.0.5): the election of an earlier failover would be in the way,
-    /// for until it is old enough no other is planned.
+    /// `manualFailoverCanStart` (8.0.5) resets any earlier election, which would otherwise block a
+    /// new one until it has expired.
     fn manual_failover_can_start(&mut self, turn: &mut Turn<'_>) {
         self.manual.can_start = true;
         if turn.behaviour.cluster.manual_resets_election {
@@ -166,7 +166,7 @@ impl Cluster {
         }
     }
 
-    /// `resetManualFailover`: the primary's pause ends with it, but for 6.2.7.
+    /// `resetManualFailover`. This also ends the primary's pause, except up to 6.2.7.
     pub(super) fn reset_manual_failover(&mut self, turn: &mut Turn<'_>) {
         self.end_manual_failover(ManualEnd::Over, turn);
     }

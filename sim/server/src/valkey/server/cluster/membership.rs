@@ -1,5 +1,5 @@
-//! Which other nodes a node knows: `CLUSTER MEET`, `CLUSTER FORGET`, and what it hears of them
-//! (8.0.1, cluster_legacy.c: `clusterStartHandshake`, `clusterDelNode`, `nodes_black_list`).
+//! Cluster membership: `CLUSTER MEET`, `CLUSTER FORGET`, `CLUSTER REPLICATE`, and discovery by
+//! gossip (8.0.1, cluster_legacy.c: `clusterStartHandshake`, `clusterDelNode`, `nodes_black_list`).
 
 use super::node::{ClusterNode, Health};
 use super::packet::Packet;
@@ -12,22 +12,22 @@ use crate::valkey::note::ClusterEvent;
 use crate::valkey::server::{Effect, Turn};
 use rebound_engine::{Duration, Time};
 
-/// How well a node knows another.
+/// A peer's status in the node table.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Acquaintance {
-    /// Not at all: it is not in the table of nodes.
+    /// Not in the table.
     Stranger,
-    /// By its address (`CLUSTER_NODE_HANDSHAKE`), since this time (`ctime`).
+    /// Known only by its address (`CLUSTER_NODE_HANDSHAKE`), since this time (`ctime`).
     Handshake { since: Time },
-    /// By its id.
+    /// Known by its ID.
     Known,
 }
 
-/// A forgotten node that nobody's gossip brings back for a while (`nodes_black_list`).
+/// A forgotten node that gossip may not add back for a while (`nodes_black_list`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Ban {
     pub(super) node: NodeId,
-    /// The last second of it.
+    /// The last second in which the entry applies.
     until: u32,
 }
 
@@ -44,12 +44,12 @@ impl Cluster {
         self.node(node).acquaintance == Acquaintance::Known
     }
 
-    /// How many nodes are in the table.
+    /// Returns the number of nodes in the table.
     pub(super) fn count(&self) -> usize {
         self.nodes.iter().filter(|node| !node.is_stranger()).count()
     }
 
-    /// One of the nodes in the table.
+    /// Returns the `nth` node in the table. `count` is the size of the table.
     pub(super) fn nth_node(&self, nth: u64, count: usize) -> NodeId {
         if count == self.nodes.len() {
             return NodeId(nth as u16);
@@ -59,7 +59,7 @@ impl Cluster {
         table.nth(nth as usize).unwrap_or(self.me)
     }
 
-    /// `CLUSTER MEET`: the other is greeted with the next connection, or on the one that is there.
+    /// `CLUSTER MEET` sends a MEET on the existing link, or else on the next one.
     pub(super) fn meet_command(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> Reply {
         if peer == self.me {
             return Reply::Ok;
@@ -79,15 +79,15 @@ impl Cluster {
         self.todo.save_config = true;
     }
 
-    /// A MEET: whoever sends it is to be known, and told so.
+    /// Handles a MEET by starting a handshake with an unknown sender.
     pub(super) fn meet_arrives(&mut self, sender: NodeId, turn: &Turn<'_>) {
         if self.node(sender).is_stranger() {
             self.begin_handshake(sender, turn.now);
         }
     }
 
-    /// The answer by which the node learns who listens at an address. What else it says counts from
-    /// the next packet on.
+    /// Completes a handshake with the PONG that reveals the peer's ID. The rest of the peer's state
+    /// is taken from later packets.
     pub(super) fn handshake_ends(&mut self, peer: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
         let now = turn.now;
         let node = self.node_mut(peer);
@@ -99,7 +99,7 @@ impl Cluster {
         self.note(ClusterEvent::NodeMet { peer }, turn);
     }
 
-    /// Somebody whom the node knows gossips about a stranger.
+    /// Adds an unknown node that a known peer gossips about, unless it is blacklisted.
     pub(super) fn hear_of(&mut self, stranger: NodeId, health: Health, turn: &mut Turn<'_>) {
         let now = seconds(turn.now);
         if self
@@ -116,8 +116,8 @@ impl Cluster {
         self.note(ClusterEvent::NodeMet { peer: stranger }, turn);
     }
 
-    /// Greets again who seems not to know the node, and gives up who has not answered a greeting for
-    /// the node time-out (`clusterNodeCronHandleReconnect`). Whether the other is in the table then.
+    /// Repeats a MEET where needed, and drops a handshake that has exceeded the node timeout
+    /// (`clusterNodeCronHandleReconnect`). Returns whether the peer is still in the table.
     pub(super) fn follow_up_greeting(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> bool {
         match self.node(peer).acquaintance {
             Acquaintance::Stranger => false,
@@ -133,8 +133,8 @@ impl Cluster {
         }
     }
 
-    /// A node that has opened no connection to this one for a while does not know it, perhaps
-    /// (PR 1307).
+    /// Sends a MEET to a peer that has had no inbound link for a while, since it may not know this
+    /// node (PR 1307).
     fn greet_again(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
         let (now, patience) = (turn.now, patience(turn));
         let node = self.node(peer);
@@ -199,7 +199,7 @@ impl Cluster {
         *self.node_mut(peer) = ClusterNode::stranger(peer, turn.now);
     }
 
-    /// Whom a PING or PONG says to be forgotten, and for how many seconds more (7.2;
+    /// Returns the blacklisted nodes with their remaining seconds, for a PING or PONG (7.2;
     /// `CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
     pub(super) fn forgotten(&self, turn: &Turn<'_>) -> Box<[(NodeId, u32)]> {
         if self.bans.is_empty() || !turn.behaviour.cluster.forgotten_by_all {
@@ -210,7 +210,7 @@ impl Cluster {
         lasting.map(|ban| (ban.node, ban.until - now)).collect()
     }
 
-    /// Forgets whom another has forgotten, but not its own primary.
+    /// Forgets the nodes that a packet lists as forgotten, except this node's primary.
     pub(super) fn forget_with(&mut self, packet: &Packet, turn: &mut Turn<'_>) {
         for (peer, left) in &packet.forgotten {
             if *peer != self.me && self.knows(*peer) && self.myself().replicaof != Some(*peer) {

@@ -1,8 +1,8 @@
-//! Cluster mode: what a node knows of the others, and what it makes of it
-//! (8.0.1, cluster_legacy.c). Each part lives in the module named after what Valkey calls it.
+//! Cluster mode: a node's view of the cluster, and the bus protocol (8.0.1, cluster_legacy.c).
 //!
-//! The state decides on its own and leaves requests to the server, such as another primary, in
-//! `wants`, which the server fulfils before it does anything else.
+//! [`Cluster`] cannot borrow the server that owns it. It reads a copy of the replication state, and
+//! queues changes such as a new primary in `actions`. The server applies those before it does
+//! anything else.
 
 mod commands;
 mod cron;
@@ -52,29 +52,29 @@ use crate::valkey::pause::{Actions, Purpose};
 use crate::valkey::slot_set::SlotSet;
 use rebound_engine::{Duration, Time};
 
-/// Which of the two connections between a node and another: each opens one.
+/// The direction of a cluster bus link. Each of two nodes opens one link to the other.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Way {
-    /// The one that the node has opened.
+    /// The link that this node opened.
     Out,
-    /// The one that the other has opened.
+    /// The link that the peer opened.
     In,
 }
 
-/// What a node hears of its connections on the cluster bus.
+/// An event on a node's cluster bus links with one peer.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum BusInput {
-    /// The connection that the node opens is made.
+    /// The outbound link was established.
     Connected,
-    /// It could not be made.
+    /// The outbound link could not be established.
     Failed,
-    /// The connection is over.
+    /// A link closed.
     Closed(Way),
-    /// Something came.
+    /// A message arrived.
     Message(Way, BusMessage),
 }
 
-/// What `clusterBeforeSleep` has to do (`CLUSTER_TODO_…`).
+/// The work deferred to `clusterBeforeSleep` (`CLUSTER_TODO_…`).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Todo {
     handle_failover: bool,
@@ -85,13 +85,13 @@ struct Todo {
     broadcast: bool,
 }
 
-/// What the cluster's state wants of the server.
+/// A change that the cluster state asks the server to make.
 #[derive(Clone, Debug, Hash)]
 enum Want {
     /// `replicationSetPrimary`
     SetPrimary {
         primary: NodeId,
-        /// The histories have nothing in common (`full_sync_required`).
+        /// The new primary has an unrelated replication history (`full_sync_required`).
         full_sync: bool,
     },
     /// `replicationUnsetPrimary`
@@ -104,14 +104,14 @@ enum Want {
     DeleteKeys(Box<SlotSet>),
 }
 
-/// What the cluster's state has to know of the server.
+/// The server's replication state, copied for the cluster logic.
 #[derive(Copy, Clone, Debug, Default, Hash)]
 struct Outside {
     /// `primary_repl_offset`
     offset: u64,
     /// `replicationGetReplicaOffset`
     replica_offset: u64,
-    /// For how long nothing has come from the primary; none if nothing ever has.
+    /// The time since the last data from the primary, or `None` if none ever arrived.
     data_age: Option<Duration>,
 }
 
@@ -131,16 +131,16 @@ pub(super) struct Cluster {
     /// `lastVoteEpoch`
     last_vote_epoch: u64,
     state: ClusterHealth,
-    /// `size`: how many primaries have slots.
+    /// `size`: the number of primaries with slots.
     size: u32,
     election: Election,
     manual: ManualFailover,
     todo: Todo,
-    /// Something was sent in this turn.
+    /// A message was sent in this turn.
     written: bool,
-    /// The event loop does not sleep: what was sent has left work to do.
+    /// The next turn follows at once, because a message was sent and work remains.
     awake: bool,
-    /// The node has just been made a replica, by `CLUSTER REPLICATE`, and will tell everybody.
+    /// The node has yet to broadcast its role after `CLUSTER REPLICATE`.
     announces: bool,
     wants: Vec<Want>,
     outside: Outside,
@@ -150,16 +150,16 @@ pub(super) struct Cluster {
     pfail_nodes: u32,
     /// `among_minority_time`
     in_minority_at: Option<Time>,
-    /// From when on a primary that was started may take the cluster for healthy.
+    /// The earliest time at which a newly started primary may consider the cluster up.
     writable_from: Option<Time>,
     disk: NodesConf,
     /// `slot_migration_jobs`
     jobs: Vec<migrateslots::Job>,
-    /// What migrations have brought since the process was started.
+    /// The slots that this process has imported by atomic migration.
     migrated: Vec<SlotRange>,
     /// `nodes_black_list`
     bans: Vec<Ban>,
-    /// Slots lost in one update, kept for the memory.
+    /// The slots lost in the current update. It is a field so that its memory is reused.
     scratch: SlotSet,
 }
 
@@ -168,7 +168,7 @@ impl Cluster {
         &self.nodes[usize::from(self.me.0)]
     }
 
-    /// What the node tells the others that it serves.
+    /// Returns the slots and epoch that the node advertises.
     pub(super) fn claim(&self) -> Claim {
         let own = self.myself();
         Claim {
@@ -185,7 +185,8 @@ impl Cluster {
         &mut self.nodes[usize::from(node.0)]
     }
 
-    /// All other nodes, in order, known or not. (Valkey keeps nodes in a hash table, whose order is chance.)
+    /// Returns all other nodes in scenario order, including unknown ones. Valkey iterates over a
+    /// hash table, in arbitrary order.
     fn others(&self) -> impl Iterator<Item = NodeId> + use<> {
         let me = self.me;
         (0..self.nodes.len() as u16)
@@ -210,37 +211,38 @@ impl Cluster {
         turn.effects.push(Effect::Note(Note::Cluster(what)));
     }
 
-    /// Whether the next turn follows at once. `clusterSendMessage` (8.0.1, cluster_legacy.c) asks
-    /// to be called when the connection can be written to, which ends the event loop's next sleep
-    /// before it begins; a turn that has nothing left to do is not worth an event.
+    /// Returns whether the next turn follows at once. `clusterSendMessage` (8.0.1,
+    /// cluster_legacy.c) installs a write handler, so the event loop does not sleep. The model
+    /// skips that turn if it has no work.
     pub(super) fn is_awake(&self) -> bool {
         self.awake
     }
 
-    /// Whether a manual failover suppresses PINGs in the replication stream
-    /// (8.0.1, replication.c:4550, `clusterManualFailoverTimeLimit`).
+    /// Returns whether a manual failover is running, which suppresses PINGs in the replication
+    /// stream (8.0.1, replication.c:4550, `clusterManualFailoverTimeLimit`).
     pub(super) fn manual_failover_runs(&self) -> bool {
         self.manual.end.is_some()
     }
 }
 
 impl Server {
-    /// Whose a slot is, as the node knows; none if nobody's, or outside cluster mode.
+    /// Returns a slot's owner in this node's table, or `None` if it has none or outside cluster
+    /// mode.
     pub fn slot_owner(&self, slot: HashSlot) -> Option<NodeId> {
         self.cluster.as_ref()?.owners.of(slot)
     }
 
-    /// The configuration epoch of a node, as this one knows; none outside cluster mode.
+    /// Returns the config epoch of `node` in this node's table, or `None` outside cluster mode.
     pub fn config_epoch(&self, node: NodeId) -> Option<u64> {
         Some(self.cluster.as_ref()?.node(node).config_epoch)
     }
 
-    /// Whether the node takes the cluster for healthy; none outside cluster mode.
+    /// Returns the node's `cluster_state`, or `None` outside cluster mode.
     pub fn cluster_health(&self) -> Option<ClusterHealth> {
         Some(self.cluster.as_ref()?.state)
     }
 
-    /// Lets the cluster's state work, and does what it wants done.
+    /// Runs `work` on the cluster state, then applies the actions that it queued.
     fn with_cluster<R: Default>(
         &mut self,
         turn: &mut Turn<'_>,
@@ -291,8 +293,8 @@ impl Server {
         }
     }
 
-    /// What the cluster's state has to know. The age of the data is in whole seconds of the
-    /// process's clock, as `clusterHandleReplicaFailover` takes it.
+    /// Copies the replication state. The data age is in whole seconds of the host's clock, as in
+    /// `clusterHandleReplicaFailover`.
     fn outside(&self, turn: &Turn<'_>) -> Outside {
         let connected = self.link.repl_state == ReplState::Connected;
         let since = if connected {
@@ -311,7 +313,7 @@ impl Server {
         }
     }
 
-    /// Something happened on the cluster bus.
+    /// Handles an event on the cluster bus.
     pub(super) fn bus_input(&mut self, peer: NodeId, input: BusInput, turn: &mut Turn<'_>) {
         self.with_cluster(turn, |cluster, turn| match input {
             BusInput::Connected => cluster.link_connected(peer, turn),

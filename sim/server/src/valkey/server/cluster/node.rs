@@ -1,4 +1,4 @@
-//! A node as another node knows it (`clusterNode`, 8.0.1, cluster_legacy.h).
+//! An entry of the node table (`clusterNode`, 8.0.1, cluster_legacy.h).
 
 use super::membership::Acquaintance;
 use super::packet::SlotsId;
@@ -7,88 +7,85 @@ use crate::valkey::cluster_rules::FailureReports;
 use crate::valkey::message::BusMessage;
 use rebound_engine::{Duration, Time};
 
-/// Whether a node is taken for reachable (`CLUSTER_NODE_PFAIL` and `CLUSTER_NODE_FAIL`, of which
-/// at most one is set).
+/// A node's failure flag. At most one of `CLUSTER_NODE_PFAIL` and `CLUSTER_NODE_FAIL` is set.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Health {
-    /// It is.
+    /// Neither flag is set.
     #[default]
     Reachable,
-    /// `PFAIL`: this node has not heard of it for too long.
+    /// `PFAIL`: this node has had no reply for the node timeout.
     PossiblyFailing,
-    /// `FAIL`: a majority has not.
+    /// `FAIL`: a majority of the primaries agree.
     Failing,
 }
 
-/// How far the connection that a node opens to another is (`link`).
+/// The state of an outbound link (`link`).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum LinkState {
-    /// There is none.
     #[default]
     None,
-    /// It is being made; what is sent waits.
+    /// Messages are queued until the link is established.
     Connecting,
-    /// It is there.
     Connected,
 }
 
-/// The connection that a node opens to another.
+/// An outbound cluster bus link.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Link {
     pub(super) state: LinkState,
-    /// When it was opened (`ctime`).
+    /// `ctime`
     pub(super) opened_at: Time,
-    /// What waits for it to be made.
+    /// Messages that wait for the link to be established.
     pub(super) queue: Vec<BusMessage>,
 }
 
-/// A node as another node knows it, or as it knows itself.
+/// A node's record of a peer, or of itself.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct ClusterNode {
     /// Its primary (`replicaof`); none for a primary.
     pub(super) replicaof: Option<NodeId>,
-    /// Which shard it belongs to (`shard_id`), by the primary with which that was formed.
+    /// `shard_id`, represented by the shard's original primary.
     pub(super) shard: NodeId,
     pub(super) health: Health,
-    /// Whether replicas of others may move to it (`CLUSTER_NODE_MIGRATE_TO`).
+    /// `CLUSTER_NODE_MIGRATE_TO`: the node is a valid target for replica migration.
     pub(super) takes_replicas: bool,
-    /// Since when it is a primary without working replicas (`orphaned_time`).
+    /// `orphaned_time`: the time since which this primary has had no working replicas.
     pub(super) orphaned_at: Option<Time>,
     /// `fail_time`
     pub(super) failed_at: Time,
     /// `CLUSTER_NODE_NOFAILOVER`
     pub(super) nofailover: bool,
-    /// Whether it says that its primary has failed (`CLUSTER_NODE_MY_PRIMARY_FAIL`, 9.1).
+    /// `CLUSTER_NODE_MY_PRIMARY_FAIL` (9.1): the node reports that its primary has failed.
     pub(super) primary_failed: bool,
     /// `configEpoch`
     pub(super) config_epoch: u64,
-    /// `numslots`; which they are is in the table of owners.
+    /// `numslots`. The slots themselves are in the slot table.
     pub(super) slots: u32,
-    /// These slots as packets carry them; none once they have changed.
+    /// The cached ID of the node's slot bitmap. A change of its slots clears it.
     pub(super) slots_id: Option<SlotsId>,
-    /// When the PING was sent that is not answered yet.
+    /// The send time of the outstanding PING.
     pub(super) ping_sent: Option<Time>,
     pub(super) pong_received: Time,
-    /// How much longer ago that counts as: what happened before the run began.
+    /// Extra age of `pong_received`, for a PONG from before time zero.
     pub(super) silent_before: Duration,
     pub(super) data_received: Time,
     /// `repl_offset`
     pub(super) offset: u64,
-    /// When this node last voted for one of its replicas (`voted_time`).
+    /// `voted_time`: the last vote for one of this node's replicas.
     pub(super) voted_at: Option<Time>,
-    /// Who reports it as failing, and when last (`fail_reports`).
+    /// `fail_reports`: each reporter with the time of its latest report.
     reports: Vec<(NodeId, Time)>,
     pub(super) acquaintance: Acquaintance,
-    /// Whether it gets a MEET until it answers (`CLUSTER_NODE_MEET`).
+    /// `CLUSTER_NODE_MEET`: new links send MEET until the peer replies.
     pub(super) greets: bool,
-    /// When it last got one (`meet_sent`).
+    /// `meet_sent`
     pub(super) greeted_at: Time,
-    /// When its last connection to this node ended (`inbound_link_freed_time`).
+    /// `inbound_link_freed_time`
     pub(super) cut_off_at: Time,
     pub(super) link: Link,
-    /// Whether the other has a connection to this node (`inbound_link`).
+    /// `inbound_link`
     pub(super) is_connected_here: bool,
-    /// When this node last tried to connect to the other.
+    /// The time of the last outbound connection attempt.
     pub(super) dialled_at: Option<Time>,
 }
 
@@ -123,7 +120,7 @@ impl ClusterNode {
         }
     }
 
-    /// One that is not in the table, since this time.
+    /// Creates the record of a node that left the table at `since`.
     pub(super) fn stranger(node: NodeId, since: Time) -> ClusterNode {
         ClusterNode {
             acquaintance: Acquaintance::Stranger,
@@ -136,7 +133,7 @@ impl ClusterNode {
         self.acquaintance == Acquaintance::Stranger
     }
 
-    /// For how long it has not answered a PING.
+    /// Returns the time since the node's last PONG.
     pub(super) fn silence(&self, now: Time) -> Duration {
         now.since(self.pong_received) + self.silent_before
     }
@@ -154,7 +151,7 @@ impl ClusterNode {
         self.is_primary() && self.slots > 0
     }
 
-    /// `clusterNodeAddFailureReport`: a primary reports it as failing.
+    /// `clusterNodeAddFailureReport`
     pub(super) fn add_report(&mut self, from: NodeId, kept: FailureReports, now: Time) {
         let now = match kept {
             FailureReports::OfAll | FailureReports::OfVoters => now,
@@ -172,12 +169,12 @@ impl ClusterNode {
         self.reports.retain(|report| report.0 != from);
     }
 
-    /// Who reports it as failing.
+    /// Returns the nodes that report this one as failing.
     pub(super) fn reporters(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.reports.iter().map(|report| report.0)
     }
 
-    /// `clusterNodeFailureReportsCount`: reports count for twice the node time-out
+    /// `clusterNodeFailureReportsCount`: reports expire after twice the node timeout
     /// (`CLUSTER_FAIL_REPORT_VALIDITY_MULT`).
     pub(super) fn count_reports(&mut self, node_timeout: Duration, now: Time) -> u32 {
         let valid = node_timeout.times(2);

@@ -1,5 +1,4 @@
-//! Which node serves each slot (`slots` of `clusterState`, and each node's bitmap of them, which
-//! says the same).
+//! The slot table: `slots` of `clusterState`, which also stands for each node's slot bitmap.
 
 use super::Cluster;
 use super::packet::{Packets, SlotsId};
@@ -7,15 +6,15 @@ use crate::valkey::address::NodeId;
 use crate::valkey::hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
 use crate::valkey::slot_set::SlotSet;
 
-/// The owners of all slots, as runs of slots that have the same one. There are few: an update of a
-/// third of the slots costs no more than one of a single slot.
+/// The owners of all slots, run-length encoded. There are few runs, so updating a third of the
+/// slots costs no more than updating one.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Owners {
-    /// In the order of their slots, from the first slot on; neighbours differ.
+    /// Sorted, and starting at slot 0. Adjacent runs have different owners.
     runs: Vec<Run>,
 }
 
-/// Slots in a row that have the same owner, up to where the next run begins.
+/// Consecutive slots with the same owner. A run ends where the next one starts.
 #[derive(Copy, Clone, Debug, Hash)]
 struct Run {
     first: HashSlot,
@@ -26,7 +25,7 @@ struct Run {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct SlotOwner {
     pub(super) node: NodeId,
-    /// Whether it still claims the slot. (`owner_not_claiming_slot` has those that it does not.)
+    /// The owner still claims the slot. This is the inverse of `owner_not_claiming_slot`.
     pub(super) claims: bool,
 }
 
@@ -43,7 +42,7 @@ impl Default for Owners {
 }
 
 impl Owners {
-    /// Parts of `slots`, in their order, each with its owner and whether that claims it.
+    /// Splits `slots` into ranges by owner and claim, in order.
     pub(super) fn claims_within(
         &self,
         slots: SlotRange,
@@ -62,7 +61,7 @@ impl Owners {
             })
     }
 
-    /// Parts of `slots`, in their order, each with its owner.
+    /// Splits `slots` into ranges and returns each with its owner, in order.
     pub(super) fn within(
         &self,
         slots: SlotRange,
@@ -71,7 +70,7 @@ impl Owners {
         parts.map(|(slots, owner)| (slots, owner.map(|owner| owner.node)))
     }
 
-    /// The run to which a slot belongs.
+    /// Returns the index of the run that contains `slot`.
     #[inline]
     fn place(&self, slot: HashSlot) -> usize {
         self.runs.partition_point(|run| run.first <= slot) - 1
@@ -82,7 +81,7 @@ impl Owners {
         let from = self.runs.partition_point(|run| run.first < slots.first);
         let until = self.runs.partition_point(begins_by(slots.last));
         let next = HashSlot(slots.last.0 + 1);
-        // What is cut off from the last run that begins here.
+        // The remainder of the last overlapped run.
         let rest = Run {
             first: next,
             owner: self.runs[until - 1].owner,
@@ -94,7 +93,7 @@ impl Owners {
         self.runs.dedup_by_key(|run| run.owner);
     }
 
-    /// All slots that have an owner, in their order: those of one owner in a row are one range.
+    /// Returns all assigned slots as maximal ranges with their owners, in order.
     pub(super) fn ranges(&self) -> Vec<(SlotRange, NodeId)> {
         let mut ranges: Vec<(SlotRange, NodeId)> = Vec::new();
         for (slots, owner) in self.within(SlotRange::ALL) {
@@ -109,7 +108,6 @@ impl Owners {
         ranges
     }
 
-    /// A slot's owner, and whether it claims the slot.
     #[inline]
     pub(super) fn owner(&self, slot: HashSlot) -> Option<SlotOwner> {
         self.runs[self.place(slot)].owner
@@ -120,7 +118,7 @@ impl Owners {
         self.owner(slot).map(|owner| owner.node)
     }
 
-    /// The one node that has all of these slots (`getClusterNodeBySlotRanges`).
+    /// Returns the node that owns all of `slots`, if one does (`getClusterNodeBySlotRanges`).
     pub(super) fn of_all(&self, slots: SlotRange) -> Option<NodeId> {
         let node = self.of(slots.first)?;
         let mut parts = self.within(slots);
@@ -132,24 +130,23 @@ impl Owners {
         of_node.map(SlotRange::count).sum()
     }
 
-    /// Whether every slot has an owner.
+    /// Returns whether every slot has an owner.
     pub(super) fn cover_all(&self) -> bool {
         self.runs.iter().all(|run| run.owner.is_some())
     }
 
-    /// The slots of a node, in their order.
+    /// Returns the slots of `node`, in order.
     pub(super) fn ranges_of(&self, node: NodeId) -> impl Iterator<Item = SlotRange> {
         let parts = self.within(SlotRange::ALL);
         let of_node = parts.filter(move |(_, owner)| *owner == Some(node));
         of_node.map(|(slots, _)| slots)
     }
 
-    /// The slots of a node.
     pub(super) fn slots_of(&self, node: NodeId) -> SlotSet {
         self.ranges_of(node).collect()
     }
 
-    /// The slots of a node that it claims.
+    /// Returns the slots that `node` owns and still claims.
     pub(super) fn claimed_by(&self, node: NodeId) -> SlotSet {
         let claimed = Some(SlotOwner { node, claims: true });
         let parts = self.claims_within(SlotRange::ALL);
@@ -159,7 +156,7 @@ impl Owners {
 }
 
 impl Cluster {
-    /// `clusterAddSlot`, of slots without an owner.
+    /// `clusterAddSlot`, for unassigned slots.
     pub(super) fn add_slots(&mut self, node: NodeId, slots: SlotRange) {
         debug_assert!(self.owners.within(slots).all(|(_, owner)| owner.is_none()));
         self.owners
@@ -173,7 +170,7 @@ impl Cluster {
         }
     }
 
-    /// `clusterDelSlot`, of each of them that has an owner.
+    /// `clusterDelSlot`, for each of `slots` that is assigned.
     pub(super) fn del_slots(&mut self, slots: SlotRange) {
         for (part, owner) in self.owners.within(slots) {
             if let Some(node) = owner {
@@ -193,13 +190,13 @@ impl Cluster {
         }
     }
 
-    /// Notes whether the owner of these slots, which have one, claims them.
+    /// Records whether `node`, which owns all of `slots`, claims them.
     pub(super) fn set_claimed(&mut self, slots: SlotRange, node: NodeId, claims: bool) {
         debug_assert_eq!(self.owners.of_all(slots), Some(node));
         self.owners.set(slots, Some(SlotOwner { node, claims }));
     }
 
-    /// A node's slots, as packets carry them.
+    /// Returns the ID of a node's slot bitmap, for use in packets.
     pub(super) fn slots_id(&mut self, node: NodeId, packets: &mut Packets) -> SlotsId {
         if let Some(id) = self.node(node).slots_id {
             return id;
@@ -209,18 +206,19 @@ impl Cluster {
         id
     }
 
-    /// Whom a slot is being moved to (`migrating_slots_to`).
+    /// `migrating_slots_to`
     pub(super) fn migrating_to(&self, slot: HashSlot) -> Option<NodeId> {
         partner(&self.migrating, slot)
     }
 
-    /// Whom a slot is being taken from (`importing_slots_from`).
+    /// `importing_slots_from`
     pub(super) fn importing_from(&self, slot: HashSlot) -> Option<NodeId> {
         partner(&self.importing, slot)
     }
 
-    /// The longest range from `first` on about which one decision is enough: all of its slots are in
-    /// `claimed`, or none is, and they have one owner. A slot that is being moved has a range of its own.
+    /// Returns the longest range from `first` that can be processed as a unit: its slots have one
+    /// owner, and are all inside or all outside `claimed`. A migrating or importing slot is a range
+    /// by itself.
     pub(super) fn alike(&self, first: HashSlot, claimed: &SlotSet) -> SlotRange {
         let on_the_move = self.migrating.iter().chain(&self.importing);
         let next_moving = on_the_move
@@ -246,7 +244,7 @@ fn partner(slots: &[(HashSlot, NodeId)], slot: HashSlot) -> Option<NodeId> {
         .map(|(_, node)| *node)
 }
 
-/// Notes whom a slot is moved to or taken from.
+/// Sets or clears the migration target or import source of a slot.
 pub(super) fn set_partner(
     slots: &mut Vec<(HashSlot, NodeId)>,
     slot: HashSlot,
@@ -264,7 +262,7 @@ mod tests {
     use proptest::prelude::*;
 
     proptest! {
-        /// Runs say what a table with an entry for each slot would.
+        /// The run-length encoding agrees with a plain table of all slots.
         #[test]
         fn runs_are_a_table(
             changes in proptest::collection::vec((0..HASH_SLOTS, 0..HASH_SLOTS, 0..4_u16), 0..40),

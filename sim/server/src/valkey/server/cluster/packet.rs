@@ -1,7 +1,7 @@
-//! What travels on the cluster bus, kept by the driver (`clusterMsg`, 8.0.1, cluster_legacy.h).
+//! Cluster bus packets (`clusterMsg`, 8.0.1, cluster_legacy.h).
 //!
-//! A message in the network is small and names its packet here. Sets of slots, 2 KB each, are
-//! kept once: there are only as many as there have been different claims.
+//! The driver stores the packets, and network messages carry only their IDs. Slot bitmaps take 2 KB
+//! each, so they are interned.
 
 use std::ops::Range;
 
@@ -12,42 +12,41 @@ use crate::valkey::note::VoteRefusal;
 use crate::valkey::slot_set::SlotSet;
 use rebound_engine::memory;
 
-/// A set of slots, by its place in [`Packets`].
+/// The index of a slot bitmap in [`Packets`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct SlotsId(u32);
 
-/// What a node says of another in the gossip section (`clusterMsgDataGossip`).
+/// An entry of the gossip section (`clusterMsgDataGossip`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Gossip {
     pub(super) node: NodeId,
-    /// Its flags, as far as gossip is believed.
+    /// The node's failure flag. The model gossips no other flags.
     pub(super) health: Health,
-    /// When it was last heard of, in whole seconds.
+    /// The time of the node's last PONG, in whole seconds.
     pub(super) pong_received: u32,
 }
 
-/// What a packet carries in addition to its header.
+/// The payload of a packet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Body {
-    /// Nothing.
     Nothing,
-    /// The gossip of a PING or PONG, by its place in [`Packets`].
+    /// The gossip of a PING or PONG, as a range of entries in [`Packets`].
     Gossip(Range<u32>),
-    /// That this node is failed.
+    /// The failed node.
     Fail(NodeId),
-    /// That this node claims those slots under that epoch.
+    /// A node, its config epoch and its slots.
     Update(NodeId, u64, SlotsId),
-    /// The epoch in which a vote was asked for, and why it was refused (9.2).
+    /// The epoch of a vote request, and the reason for refusing it (9.2).
     Refusal(u64, VoteRefusal),
 }
 
-/// A packet: the header that every one has (`clusterBuildMessageHdr`), and the rest.
+/// A packet: the common header (`clusterBuildMessageHdr`) and a payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Packet {
     pub(super) sender: NodeId,
     /// The sender's shard (`CLUSTERMSG_EXT_TYPE_SHARDID`).
     pub(super) shard: NodeId,
-    /// The sender's primary; none if it claims to be one.
+    /// The sender's primary, or `None` if it claims to be one.
     pub(super) replicaof: Option<NodeId>,
     /// `CLUSTER_NODE_NOFAILOVER`
     pub(super) nofailover: bool,
@@ -57,16 +56,16 @@ pub(super) struct Packet {
     pub(super) paused: bool,
     /// `CLUSTERMSG_FLAG0_FORCEACK`
     pub(super) force_ack: bool,
-    /// Whether the cluster is up, as the sender sees it.
+    /// The sender's `cluster_state` is ok.
     pub(super) up: bool,
     pub(super) current_epoch: u64,
-    /// Of the sender, or of its primary if it is a replica.
+    /// The config epoch of the sender or, for a replica, of its primary.
     pub(super) config_epoch: u64,
     /// The replication offset.
     pub(super) offset: u64,
-    /// Slots of the sender, or of its primary if it is a replica.
+    /// The slots of the sender or, for a replica, of its primary.
     pub(super) slots: SlotsId,
-    /// Who is to be forgotten, and for how many seconds (`CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
+    /// Blacklisted nodes with their remaining seconds (`CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
     pub(super) forgotten: Box<[(NodeId, u32)]>,
     pub(super) body: Body,
 }
@@ -80,14 +79,14 @@ pub struct Packets {
 }
 
 impl Packets {
-    /// Forgets all of them but the memory.
+    /// Removes all packets and keeps the allocations.
     pub fn clear(&mut self) {
         self.packets.clear();
         self.gossip.clear();
         self.slots.clear();
     }
 
-    /// Bytes that they take.
+    /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
         const SLOTS: usize = size_of::<[u64; 256]>();
         memory::of_list::<Packet>(self.packets.len())
@@ -95,7 +94,7 @@ impl Packets {
             + (self.slots.len() * SLOTS) as u64
     }
 
-    /// Keeps a set of slots.
+    /// Interns a slot bitmap.
     pub(super) fn keep_slots(&mut self, set: &SlotSet) -> SlotsId {
         let sum = set.sum();
         let known = |kept: &(SlotSet, u64)| kept.1 == sum && kept.0 == *set;
@@ -110,7 +109,7 @@ impl Packets {
         &self.slots[id.0 as usize].0
     }
 
-    /// Where the next packet's gossip begins.
+    /// Returns the index of the next gossip entry.
     pub(super) fn gossip_begins(&self) -> u32 {
         self.gossip.len() as u32
     }
@@ -119,7 +118,7 @@ impl Packets {
         self.gossip.push(gossip);
     }
 
-    /// The gossip since `begin`.
+    /// Returns the range of the gossip entries added since `begin`.
     pub(super) fn gossip_since(&self, begin: u32) -> Range<u32> {
         begin..self.gossip_begins()
     }
@@ -128,7 +127,7 @@ impl Packets {
         self.gossip[index as usize]
     }
 
-    /// Keeps a packet; what travels is the message that is returned.
+    /// Stores a packet, and returns the message that refers to it.
     pub(super) fn keep(&mut self, kind: BusKind, packet: Packet) -> BusMessage {
         let sum = self.sum(kind, &packet);
         self.packets.push(packet);
@@ -143,7 +142,7 @@ impl Packets {
         &self.packets[id.0 as usize]
     }
 
-    /// A checksum of everything that a packet says.
+    /// Returns a checksum of the whole packet, which the trace hash includes.
     fn sum(&self, kind: BusKind, packet: &Packet) -> u32 {
         let node = |node: NodeId| u64::from(node.0) + 1;
         let flags = u64::from(packet.nofailover)
@@ -218,7 +217,7 @@ mod tests {
         }
     }
 
-    /// Two packets that differ in anything must not look alike in a trace's hash.
+    /// Packets that differ in any field must hash differently in a trace.
     #[test]
     fn the_checksum_tells_packets_apart() {
         let mut packets = Packets::default();

@@ -1,6 +1,5 @@
-//! Packets: the header that all have, and PING and PONG with their gossip
-//! (`clusterBuildMessageHdr`, `clusterSendPing`, `clusterBroadcastPong`, 8.0.1,
-//! cluster_legacy.c).
+//! Construction and sending of packets: the common header, and PING and PONG with their gossip
+//! (`clusterBuildMessageHdr`, `clusterSendPing`, `clusterBroadcastPong`, 8.0.1, cluster_legacy.c).
 
 use super::node::Health;
 use super::packet::{Body, Gossip, Packet};
@@ -12,7 +11,7 @@ use crate::valkey::note::ClusterHealth;
 use crate::valkey::server::Turn;
 use rebound_engine::{Calm, Time};
 
-/// Whom `clusterBroadcastPong` means.
+/// The recipients of `clusterBroadcastPong`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Audience {
     /// `CLUSTER_BROADCAST_ALL`
@@ -21,7 +20,7 @@ pub(super) enum Audience {
     LocalReplicas,
 }
 
-/// A time in whole seconds, as gossip has it.
+/// Truncates a time to the whole seconds that gossip carries.
 pub(super) fn seconds(time: Time) -> u32 {
     (time.0 / 1_000_000_000) as u32
 }
@@ -58,8 +57,8 @@ impl Cluster {
         }
     }
 
-    /// `clusterSendPing`: gossip about a tenth of the nodes, at least three, chosen by chance,
-    /// and about all that are possibly failing.
+    /// `clusterSendPing` gossips about a random tenth of the nodes, but at least three, and about
+    /// all `PFAIL` nodes.
     pub(super) fn send_ping(&mut self, peer: NodeId, way: Way, kind: BusKind, turn: &mut Turn<'_>) {
         if way == Way::Out && kind == BusKind::Ping {
             self.node_mut(peer).ping_sent = Some(turn.now);
@@ -92,8 +91,8 @@ impl Cluster {
         turn.packets.gossip_since(begin)
     }
 
-    /// Whether gossip is about a node that chance has chosen: not about the two that talk, and not
-    /// about one that is possibly failing, which is told of anyway.
+    /// Returns whether a randomly picked node is included. The sender and receiver are not, nor are
+    /// `PFAIL` nodes, which are appended anyway.
     fn is_worth_gossip(&self, place: NodeId, peer: NodeId) -> bool {
         place != self.me
             && place != peer
@@ -101,7 +100,7 @@ impl Cluster {
             && self.node(place).health != Health::PossiblyFailing
     }
 
-    /// Two more than are wanted, so that it does not matter if the two that talk are among them.
+    /// Picks consecutive nodes. It scans two extra, in case the sender and receiver are among them.
     fn gossip_in_a_row(&self, peer: NodeId, wanted: u32, turn: &mut Turn<'_>) {
         let count = self.count();
         let first = turn.chance.below("gossip", count as u64, Calm::InTurn);
@@ -117,7 +116,7 @@ impl Cluster {
         }
     }
 
-    /// Some are drawn twice, so that there may be fewer than are wanted.
+    /// Picks nodes independently. Duplicates are skipped, so the result can be fewer than `wanted`.
     fn gossip_one_by_one(&self, peer: NodeId, wanted: u32, begin: u32, turn: &mut Turn<'_>) {
         let count = self.count();
         let mut fresh = count.saturating_sub(2);
@@ -176,7 +175,7 @@ impl Cluster {
         }
     }
 
-    /// Sends a packet that says nothing but its header.
+    /// Sends a packet without a payload.
     pub(super) fn send_bare(&mut self, peer: NodeId, kind: BusKind, turn: &mut Turn<'_>) {
         if self.has_link(peer) {
             let packet = self.packet(Body::Nothing, turn);
@@ -192,7 +191,7 @@ impl Cluster {
         self.broadcast(message, turn);
     }
 
-    /// `clusterSendUpdate`: without slots that their owner has stopped claiming.
+    /// `clusterSendUpdate`. It omits slots that their owner has stopped claiming.
     pub(super) fn send_update(&mut self, peer: NodeId, about: NodeId, turn: &mut Turn<'_>) {
         if !self.has_link(peer) {
             return;

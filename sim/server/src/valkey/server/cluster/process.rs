@@ -1,4 +1,4 @@
-//! `clusterProcessPacket` (8.0.1, cluster_legacy.c:3069): what a node makes of a packet.
+//! Handling of incoming packets (`clusterProcessPacket`, 8.0.1, cluster_legacy.c:3069).
 
 use super::node::{Health, LinkState};
 use super::packet::{Body, Packet};
@@ -11,8 +11,7 @@ use crate::valkey::server::Turn;
 use rebound_engine::{Duration, Time};
 
 impl Cluster {
-    /// Something came from another node, on the connection that this node has opened or on the
-    /// other's.
+    /// Handles a packet on the inbound or the outbound link.
     pub(super) fn process_packet(
         &mut self,
         sender: NodeId,
@@ -67,8 +66,8 @@ impl Cluster {
         }
     }
 
-    /// Anybody's PING is answered. Only a MEET, or the answer to one's own greeting, makes a
-    /// stranger known; nothing else of a stranger's counts.
+    /// Handles a packet from an unknown node. A PING gets a PONG. Only a MEET, or the reply to this
+    /// node's handshake, adds the sender. All other packets are ignored.
     fn process_strangers_packet(
         &mut self,
         sender: NodeId,
@@ -94,7 +93,7 @@ impl Cluster {
         }
     }
 
-    /// What every header tells.
+    /// Processes the header fields that apply to every packet type.
     fn read_header(&mut self, sender: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
         self.current_epoch = self.current_epoch.max(packet.current_epoch);
         let node = self.node_mut(sender);
@@ -108,11 +107,10 @@ impl Cluster {
         self.paused_offset_arrives(sender, packet);
     }
 
-    /// The answer to this node's own PING: a node that was possibly failing is not, and one that
-    /// is failed perhaps no longer.
+    /// Handles the reply to this node's PING, which clears `PFAIL` and may clear `FAIL`.
     fn pong_arrives(&mut self, sender: NodeId, turn: &mut Turn<'_>) {
         let node = self.node_mut(sender);
-        // The first answer is to the PING of a connection that is new only in the model.
+        // The first PONG answers the PING of a link that is new only in the model.
         if node.pong_received > Time::ZERO {
             node.silent_before = Duration::ZERO;
         }
@@ -130,7 +128,7 @@ impl Cluster {
         }
     }
 
-    /// PING and PONG alike: role, slots, epoch, gossip.
+    /// Processes the role, slots, epoch and gossip of a PING or PONG.
     fn read_heartbeat(&mut self, sender: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
         let was_replica = !self.node(sender).is_primary();
         let node = self.node_mut(sender);
@@ -140,7 +138,7 @@ impl Cluster {
         match packet.replicaof {
             None => self.set_node_as_primary(sender),
             Some(primary) if !self.knows(primary) && primary != self.me => {
-                // Nothing is known of whom it follows.
+                // The sender's primary is not in the node table.
                 self.del_node_slots(sender);
             }
             Some(primary) => {
@@ -166,7 +164,7 @@ impl Cluster {
         self.node_mut(sender).shard = packet.shard;
     }
 
-    /// The sender says that it is a replica.
+    /// Processes a heartbeat from a replica.
     fn sender_is_replica(
         &mut self,
         sender: NodeId,
@@ -192,8 +190,8 @@ impl Cluster {
         }
     }
 
-    /// Whether a packet in which a primary says that it is a replica now is dropped, since it is
-    /// older than what the node knows ([`StalePackets`]).
+    /// Returns whether to drop a primary's announcement of its demotion as outdated
+    /// ([`StalePackets`]).
     fn is_stale(
         &self,
         sender: NodeId,
@@ -211,9 +209,9 @@ impl Cluster {
             }
     }
 
-    /// An old primary follows another node of its shard. Since 8.0 (3315–3334) the listener takes
-    /// its word that this is the primary now, under the epoch that it claims. Slots move only on
-    /// the new primary's own claim, or from 9.0 on with the old one's word.
+    /// Handles an old primary that now replicates another node of its shard. Since 8.0 (lines
+    /// 3315–3334) the receiver accepts that node as the primary, with the packet's epoch. Slots
+    /// move with the new primary's own claim or, since 9.0, with this packet.
     fn primary_has_changed(&mut self, old: NodeId, new: NodeId, epoch: u64, turn: &mut Turn<'_>) {
         let rules = &turn.behaviour.cluster;
         let believed = match rules.stale_packets {
@@ -232,7 +230,7 @@ impl Cluster {
         }
     }
 
-    /// A node must not replicate from a replica.
+    /// Follows the primary's primary, because a cluster node must not replicate from a replica.
     fn leave_sub_replica(&mut self, turn: &mut Turn<'_>) {
         let Some(above) = self
             .myself()
@@ -259,8 +257,7 @@ impl Cluster {
         }
     }
 
-    /// If the sender claims slots that another has under a higher epoch, it gets an UPDATE about
-    /// that one.
+    /// Sends an UPDATE if the sender claims slots that another node owns under a higher epoch.
     fn send_update_if_stale(&mut self, sender: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
         if let Some(owner) = self.later_owner(packet, turn) {
             self.send_update(sender, owner, turn);

@@ -1,4 +1,4 @@
-//! Who serves a command (`getNodeByQuery`, `clusterRedirectClient`,
+//! Routing of commands by hash slot (`getNodeByQuery`, `clusterRedirectClient`,
 //! `clusterRedirectBlockedClientIfNeeded`, 8.0.1, cluster.c:978–1290).
 
 use super::Cluster;
@@ -16,20 +16,20 @@ use crate::valkey::redirect::{Redirect, RedirectKind};
 use crate::valkey::server::client::Blocked;
 use crate::valkey::server::{ConnSlot, Server, Turn};
 
-/// Who serves a command.
+/// The node that serves a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Serves {
     /// This node.
     Myself,
-    /// Another: `-MOVED`.
+    /// Another node owns the slot: `-MOVED`.
     Moved(HashSlot, NodeId),
-    /// Another, for this command: `-ASK`.
+    /// Another node serves this one command: `-ASK`.
     Ask(HashSlot, NodeId),
-    /// Nobody.
+    /// No node can serve it, for this reason.
     Nobody(ErrorKind),
 }
 
-/// The keys of a query so far.
+/// A summary of the keys of a query seen so far.
 #[derive(Copy, Clone, Debug, Default)]
 struct Keys {
     missing: bool,
@@ -38,8 +38,8 @@ struct Keys {
 }
 
 impl Server {
-    /// [`Gate::ClusterRedirect`]: whether a command is answered by where to go instead. A
-    /// transaction is spoilt by that in every version.
+    /// Evaluates [`Gate::ClusterRedirect`], and returns whether it redirected or rejected the
+    /// command. In every version that aborts a transaction.
     #[inline(never)]
     pub(in crate::valkey::server) fn sent_elsewhere(
         &mut self,
@@ -70,9 +70,9 @@ impl Server {
         true
     }
 
-    /// `getNodeByQuery` (8.0.1, cluster.c:978): the slot's owner, unless the slot is on the move,
-    /// the keys are of several slots, or the cluster is down. `EXEC` is asked for all that is
-    /// queued, and has its flags.
+    /// `getNodeByQuery` (8.0.1, cluster.c:978) returns the slot's owner, unless the slot is
+    /// migrating, the keys span several slots, or the cluster is down. `EXEC` is routed by the keys
+    /// and flags of all queued commands.
     fn get_node_by_query(
         &self,
         cluster: &Cluster,
@@ -164,8 +164,7 @@ impl Server {
         }
     }
 
-    /// The reply by which `clusterRedirectClient` sends a client elsewhere; none if the node
-    /// serves it.
+    /// Returns the reply of `clusterRedirectClient`, or `None` if this node serves the command.
     fn redirection(&self, serves: Serves, turn: &Turn<'_>) -> Option<Reply> {
         let redirect = |kind, node| {
             let redirect = Redirect::new(kind, turn.endpoint(node), self.belief());
@@ -179,8 +178,8 @@ impl Server {
         }
     }
 
-    /// `clusterRedirectBlockedClientIfNeeded` (8.0.1, cluster.c:1228): the reply to a client that
-    /// waits for a key which this node no longer serves.
+    /// Routes a client that is blocked on `key` (`clusterRedirectBlockedClientIfNeeded`, 8.0.1,
+    /// cluster.c:1228).
     fn blocked_elsewhere(&self, cluster: &Cluster, key: u32) -> Serves {
         if cluster.state != ClusterHealth::Ok {
             return Serves::Nobody(ErrorKind::ClusterDown);
@@ -196,9 +195,8 @@ impl Server {
         }
     }
 
-    /// Sends a client that waits for a key on, if this node no longer serves the key. Its
-    /// connection stays. After `READONLY` a replica of the slot's owner serves a command that
-    /// only reads.
+    /// Redirects a blocked client if this node no longer serves its key. The connection stays open.
+    /// After `READONLY`, a replica of the slot's owner keeps serving a read.
     pub(in crate::valkey::server) fn redirect_blocked_client_if_needed(
         &mut self,
         slot: ConnSlot,

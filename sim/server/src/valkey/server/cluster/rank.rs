@@ -1,5 +1,5 @@
-//! How long a replica waits before it stands for election, and who goes first
-//! (`clusterGetReplicaRank`, 8.0.1, cluster_legacy.c:4391; `clusterGetFailedPrimaryRank`, 8.1).
+//! A replica's rank and the resulting election delay (`clusterGetReplicaRank`, 8.0.1,
+//! cluster_legacy.c:4391; `clusterGetFailedPrimaryRank`, 8.1).
 
 use super::Cluster;
 use crate::valkey::address::NodeId;
@@ -8,7 +8,7 @@ use crate::valkey::defect::Defect;
 use crate::valkey::server::{Chance, Turn};
 use rebound_engine::{Calm, Duration};
 
-/// How many go first.
+/// The number of candidates that go before a replica.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Rank {
     /// Replicas of the same primary.
@@ -24,20 +24,20 @@ impl Rank {
     };
 }
 
-/// What an election's delay is made of, in milliseconds: as `clusterHandleReplicaFailover` reckons
-/// in 8.0.1 and, with the unit that follows the node time-out, in 9.0.
+/// The terms of an election's delay in milliseconds, as in `clusterHandleReplicaFailover`. The unit
+/// is fixed in 8.0.1, and follows the node timeout in 9.0.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Wait {
     unit: u64,
-    /// What a replica without data waits longer.
+    /// The extra delay of a replica without data.
     empty: u64,
 }
 
-/// The unit of all delays, and its upper limit where it follows the node time-out.
+/// The fixed unit, which is also the upper limit of one that follows the node timeout.
 const HALF_A_SECOND: u64 = 500;
 
 impl Wait {
-    /// The delays of a version; none if its process dies of them.
+    /// Returns the terms for a version, or `None` if computing them crashes that version.
     pub(super) fn by(rules: &ClusterRules, node_timeout: Duration) -> Option<Wait> {
         match rules.election_delay {
             ElectionDelay::HalfASecond => Some(Wait {
@@ -54,13 +54,13 @@ impl Wait {
         }
     }
 
-    /// What everybody waits, so that the FAIL can spread.
+    /// Returns the base delay, which lets the FAIL spread.
     pub(super) fn unit(self) -> Duration {
         Duration::millis(self.unit)
     }
 
-    /// What chance adds. Calmly each node has a time of its own, so that no two stand for election
-    /// at once.
+    /// Returns the random part of the delay. By default each node gets a different value, so that
+    /// no two stand for election at once.
     pub(super) fn by_chance(self, me: NodeId, chance: &mut dyn Chance) -> Duration {
         match self.unit {
             0 => Duration::ZERO,
@@ -71,19 +71,18 @@ impl Wait {
         }
     }
 
-    /// What a rank adds.
     pub(super) fn of(self, rank: Rank) -> Duration {
         Duration::millis(self.unit * (2 * rank.replicas + rank.primaries))
     }
 
-    /// What a replica at this offset waits longer.
+    /// Returns the extra delay of a replica whose offset is zero.
     pub(super) fn without_data(self, offset: u64) -> Duration {
         Duration::millis(if offset == 0 { self.empty } else { 0 })
     }
 }
 
 impl Cluster {
-    /// The node's rank among those that will stand for election.
+    /// Returns the node's rank among the candidates.
     pub(super) fn rank(&self, turn: &Turn<'_>) -> Rank {
         if turn.has(Defect::RankIgnored) {
             return Rank::BEST;
@@ -98,15 +97,15 @@ impl Cluster {
         }
     }
 
-    /// The other replicas of the same primary that may stand for election.
+    /// Returns the other replicas of the same primary.
     fn rivals(&self) -> impl Iterator<Item = NodeId> + '_ {
         let primary = self.myself().replicaof;
         let rival = move |node: &NodeId| self.node(*node).replicaof == primary;
         self.others().filter(rival)
     }
 
-    /// `clusterGetReplicaRank`: how many replicas of the same primary have more data, or as much
-    /// and a smaller id (PR 762). Ids are random in Valkey; here they are in the scenario's order.
+    /// `clusterGetReplicaRank` counts the siblings with a higher offset, or the same offset and a
+    /// smaller ID (PR 762). Node IDs are random in Valkey, and in scenario order here.
     fn replica_rank(&self) -> u64 {
         let mine = (self.outside.replica_offset, std::cmp::Reverse(self.me));
         let better = |other: &NodeId| {
@@ -116,8 +115,8 @@ impl Cluster {
         self.rivals().filter(better).count() as u64
     }
 
-    /// `clusterGetFailedPrimaryRank`: of the primaries that have failed lately, with slots and a
-    /// replica, how many have a smaller shard id.
+    /// `clusterGetFailedPrimaryRank` counts the recently failed primaries that have slots, a
+    /// replica and a smaller shard ID.
     fn failed_primary_rank(&self, turn: &Turn<'_>) -> u64 {
         let config = &*turn.config;
         let factor = u64::from(config.cluster_replica_validity_factor);
@@ -138,8 +137,8 @@ impl Cluster {
         self.others().filter(first).count() as u64
     }
 
-    /// `clusterAllReplicasThinkPrimaryIsFail` and what else makes the best replica (9.1): nobody
-    /// goes first, it has data, and all replicas of its primary say that this has failed.
+    /// Returns whether this is the best replica (9.1): it has rank zero and data, and all siblings
+    /// report that the primary has failed (`clusterAllReplicasThinkPrimaryIsFail`).
     pub(super) fn is_best_ranked(&self, rank: Rank, rules: &ClusterRules) -> bool {
         rules.best_replica_at_once
             && self.manual.end.is_none()
@@ -172,7 +171,7 @@ mod tests {
         assert_eq!(of(&ClusterRules::V9_0, 60), [500, 1_500, 500]);
     }
 
-    /// Measured: 9.0.0 dies of `CLUSTER FAILOVER` with a node time-out of 29 ms, 9.1.2 does not.
+    /// Measured: `CLUSTER FAILOVER` with a node timeout of 29 ms crashes 9.0.0, but not 9.1.2.
     #[test]
     fn a_tiny_node_timeout_kills_only_9_0() {
         let tiny = Duration::millis(29);

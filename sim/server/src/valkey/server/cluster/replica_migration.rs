@@ -1,5 +1,5 @@
-//! Replicas move to a primary that has lost all of its own (`clusterHandleReplicaMigration`,
-//! `clusterCron`, 8.0.1, cluster_legacy.c:4694 and 4995).
+//! Replica migration to orphaned primaries (`clusterHandleReplicaMigration`, `clusterCron`, 8.0.1,
+//! cluster_legacy.c:4694 and 4995).
 
 use super::Cluster;
 use super::node::Health;
@@ -8,13 +8,13 @@ use crate::valkey::note::ClusterHealth;
 use crate::valkey::server::Turn;
 use rebound_engine::Duration;
 
-/// `CLUSTER_REPLICA_MIGRATION_DELAY`: for how long a primary must have been without replicas.
+/// `CLUSTER_REPLICA_MIGRATION_DELAY`: the time for which a primary must have been orphaned.
 const MIGRATION_DELAY: Duration = Duration::secs(5);
 
 impl Cluster {
-    /// Whose replica a node is has changed. A primary may get another's replicas later if it has
-    /// had some itself or took over from one that had (`CLUSTER_NODE_MIGRATE_TO`;
-    /// `clusterNodeAddReplica`, `clusterNodeRemoveReplica`, `clusterSetNodeAsPrimary`).
+    /// Sets a node's primary. A primary is a migration target if it has had replicas, or took over
+    /// from one that had (`CLUSTER_NODE_MIGRATE_TO`; `clusterNodeAddReplica`,
+    /// `clusterNodeRemoveReplica`, `clusterSetNodeAsPrimary`).
     pub(super) fn set_replicaof(&mut self, node: NodeId, primary: Option<NodeId>) {
         let before = std::mem::replace(&mut self.node_mut(node).replicaof, primary);
         if before == primary {
@@ -31,7 +31,7 @@ impl Cluster {
         }
     }
 
-    /// A primary gets its first slot: it may get replicas if there are any
+    /// Makes a primary that gets its first slot a migration target, if the cluster has any replicas
     /// (`clusterNodeSetSlotBit`, `clusterPrimariesHaveReplicas`).
     pub(super) fn has_first_slot(&mut self, node: NodeId) {
         if self.nodes.iter().any(|node| node.replicaof.is_some()) {
@@ -39,8 +39,8 @@ impl Cluster {
         }
     }
 
-    /// Which primaries may get replicas of others: those that have some and, if `nodes.conf` has
-    /// just been loaded, those with slots that stand in it behind a replica.
+    /// Marks the initial migration targets: primaries with replicas and, after loading
+    /// `nodes.conf`, primaries with slots that the file lists after a replica.
     pub(super) fn find_who_takes_replicas(&mut self, loaded: bool) {
         let mut replicas = false;
         for node in (0..self.nodes.len() as u16).map(NodeId) {
@@ -51,7 +51,7 @@ impl Cluster {
         }
     }
 
-    /// The replicas of a node, in the order of their ids.
+    /// Returns the replicas of `primary`, in ID order.
     fn replicas(&self, primary: NodeId) -> impl Iterator<Item = NodeId> {
         let all = (0..self.nodes.len() as u16).map(NodeId);
         all.filter(move |node| self.node(*node).replicaof == Some(primary))
@@ -63,7 +63,7 @@ impl Cluster {
         all.filter(|node| !self.node(*node).is_failed()).count()
     }
 
-    /// Whether a primary works and has lost the replicas that it is supposed to have.
+    /// Returns whether a working primary is a migration target without working replicas.
     fn is_orphaned(&self, node: NodeId) -> bool {
         let about = self.node(node);
         about.is_primary()
@@ -72,9 +72,9 @@ impl Cluster {
             && self.working_replicas(node) == 0
     }
 
-    /// The end of a replica's `clusterCron`. Among the replicas of the primaries that have most,
-    /// the one with the smallest id moves, if its own primary keeps more than
-    /// `cluster-migration-barrier` without it.
+    /// The last step of a replica's `clusterCron`. Among the replicas of the primaries that have
+    /// the most, the one with the smallest ID migrates, if its primary has more than
+    /// `cluster-migration-barrier` of them.
     pub(super) fn handle_replica_migration(&mut self, turn: &mut Turn<'_>) {
         let Some(my_primary) = self.myself().replicaof else {
             return;
@@ -111,7 +111,7 @@ impl Cluster {
             if is_orphaned && target.is_none() && self.node(node).slots > 0 {
                 target = Some(node);
             }
-            // Also failed replicas are candidates, and then nobody moves.
+            // A failed replica can be the candidate too, and then no replica migrates.
             if self.node(node).is_primary()
                 && self.working_replicas(node) == most
                 && let Some(first) = self.replicas(node).next()

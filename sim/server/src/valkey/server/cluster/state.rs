@@ -1,5 +1,4 @@
-//! `clusterUpdateState` (8.0.1, cluster_legacy.c): whether the node takes the cluster for
-//! healthy.
+//! Computation of `cluster_state` (`clusterUpdateState`, 8.0.1, cluster_legacy.c).
 
 use super::Cluster;
 use super::node::Health;
@@ -7,8 +6,8 @@ use crate::valkey::note::{ClusterEvent, ClusterHealth};
 use crate::valkey::server::Turn;
 use rebound_engine::Duration;
 
-/// `CLUSTER_WRITABLE_DELAY`: how long a primary that was started waits, so that others can tell it
-/// that it is no longer one.
+/// `CLUSTER_WRITABLE_DELAY`: a restarted primary waits this long, so that it can learn that it has
+/// been replaced.
 const WRITABLE_DELAY: Duration = Duration::millis(2_000);
 /// `CLUSTER_MIN_REJOIN_DELAY`
 const MIN_REJOIN_DELAY: Duration = Duration::millis(500);

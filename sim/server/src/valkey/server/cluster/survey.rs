@@ -1,4 +1,4 @@
-//! What a node knows of its cluster, for `CLUSTER NODES`, `SHARDS` and `INFO` to real clients
+//! Cluster state as `CLUSTER NODES`, `SHARDS` and `INFO` report it to real clients
 //! (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c).
 
 use super::membership::Acquaintance;
@@ -15,30 +15,30 @@ pub struct ClusterSurvey {
     pub health: ClusterHealth,
     /// `currentEpoch`
     pub epoch: u64,
-    /// The nodes that it knows by their ids, itself included.
+    /// The nodes that have completed their handshake, including this one.
     pub members: Vec<ClusterMember>,
-    /// Its slots that are on their way, and to whom.
+    /// The migrating slots, with their targets.
     pub migrating: Vec<(HashSlot, NodeId)>,
-    /// The slots that are on their way to it, and from whom.
+    /// The importing slots, with their sources.
     pub importing: Vec<(HashSlot, NodeId)>,
 }
 
 /// A node as another one sees it.
 #[derive(Clone, Debug)]
 pub struct ClusterMember {
-    /// Which.
+    /// The node described.
     pub node: NodeId,
-    /// Where clients are told to find it.
+    /// The address given to clients.
     pub endpoint: Addr,
     /// Its primary, if it is a replica.
     pub replica_of: Option<NodeId>,
-    /// Its shard, by the primary with which that was formed.
+    /// The node's shard, identified by its original primary.
     pub shard: NodeId,
     /// `PFAIL`
     pub suspected: bool,
     /// `FAIL`
     pub failed: bool,
-    /// Whether there is a connection to it.
+    /// The reporting node has a link to it.
     pub connected: bool,
     /// `configEpoch`; a replica has its primary's.
     pub epoch: u64,

@@ -1,5 +1,4 @@
-//! Rules in which versions differ and that show within a node: one node alone, which is told what
-//! others say.
+//! Unit tests of version differences, on a single cluster node that is fed packets.
 
 use super::node::{Health, LinkState};
 use super::packet::{Body, Gossip, Packet};
@@ -35,7 +34,7 @@ impl Chance for Dice {
     }
 }
 
-/// A node that is connected to all others.
+/// A single node whose links to all peers are established.
 struct Alone {
     cluster: Cluster,
     behaviour: &'static Behaviour,
@@ -93,7 +92,7 @@ impl Alone {
         act(&mut self.cluster, &mut turn)
     }
 
-    /// What a node would say of itself, as this one knows it.
+    /// Builds a packet from `sender`, using this node's record of it.
     fn said_by(&mut self, sender: NodeId, body: Body) -> Packet {
         let node = self.cluster.node(sender);
         let (replicaof, config_epoch, shard) = (node.replicaof, node.config_epoch, node.shard);
@@ -126,7 +125,7 @@ impl Alone {
         self.turn(|cluster, turn| cluster.process_packet(sender, Way::In, message, turn));
     }
 
-    /// A node's PING says this of another.
+    /// Delivers a PING from `sender` that gossips about `node`.
     fn hear_gossip(&mut self, sender: NodeId, node: NodeId, health: Health) {
         let begin = self.payloads.packets.gossip_begins();
         self.payloads.packets.push_gossip(Gossip {
@@ -139,7 +138,7 @@ impl Alone {
         self.hear(packet);
     }
 
-    /// What was sent of a kind.
+    /// Returns the packets of this kind that the node has sent.
     fn sent(&self, kind: BusKind) -> Vec<&Packet> {
         let packet = |effect: &Effect| {
             let Effect::BusSend(_, _, message) = effect else {
@@ -152,8 +151,8 @@ impl Alone {
     }
 }
 
-/// PR 2154, with six nodes: measured until a replica was elected, at 2 s 260 dials with 8.x and 215
-/// with 9.1.2, at 5 s 412 to 495 and 130 to 140.
+/// PR 2154. Measured with six nodes until a replica was elected: at a node timeout of 2 s, 8.x
+/// connected 260 times and 9.1.2 215 times; at 5 s, 412 to 495 and 130 to 140 times.
 #[test]
 fn a_lost_node_is_dialled_by_every_cron_or_rationed_from_9_0_on() {
     for (version, node_timeout, every) in [
@@ -210,7 +209,7 @@ fn in_8_1_the_report_of_who_votes_no_more_does_not_count() {
     }
 }
 
-/// Up to 8.0 only a voter's word takes back its report.
+/// Up to 8.0 only a voting primary can withdraw its report.
 #[test]
 fn a_replica_takes_back_the_report_it_made_as_a_primary_from_8_1_on() {
     for (version, reports) in [("8.0.9", 1), ("8.1", 0), ("9.0", 0)] {
@@ -227,7 +226,7 @@ fn a_replica_takes_back_the_report_it_made_as_a_primary_from_8_1_on() {
     }
 }
 
-/// PR 2512: D hears A, which this node does not.
+/// PR 2512: D can reach A, but this node cannot.
 #[test]
 fn what_others_hear_of_a_lost_node_counts_up_to_8_1() {
     for (version, believed) in [
@@ -245,8 +244,8 @@ fn what_others_hear_of_a_lost_node_counts_up_to_8_1() {
     }
 }
 
-/// PR 1777 and PR 2811: A says that it follows B, under epoch 5. Who has seen a later one of B or
-/// of A drops that, by version.
+/// PR 1777 and PR 2811: A announces under epoch 5 that it replicates B. Depending on the version, a
+/// node that knows a later epoch of B or A drops the packet.
 #[test]
 fn old_news_of_a_demoted_primary_is_dropped_by_version() {
     for (version, b_is_later, a_is_later) in [
@@ -270,7 +269,7 @@ fn old_news_of_a_demoted_primary_is_dropped_by_version() {
     }
 }
 
-/// PR 4171: A answers no PING, but sends something all the time.
+/// PR 4171: A answers no PING, but keeps sending other data.
 #[test]
 fn a_connection_without_a_pong_is_renewed_from_9_2_on() {
     for (version, renews) in [("8.1", false), ("9.1", false), ("9.2", true)] {
@@ -286,8 +285,8 @@ fn a_connection_without_a_pong_is_renewed_from_9_2_on() {
     }
 }
 
-/// PR 3258: up to 9.0 any three of the other ten; from 9.1 on neighbours, of which there are only
-/// as many sets as there are nodes.
+/// PR 3258: up to 9.0, any three of the other ten nodes. Since 9.1, consecutive nodes, so there are
+/// only as many sets as nodes.
 #[test]
 fn gossip_is_about_any_nodes_or_about_neighbours_from_9_1_on() {
     for (version, neighbours) in [("8.1", false), ("9.0", false), ("9.1", true)] {
@@ -311,8 +310,8 @@ fn gossip_is_about_any_nodes_or_about_neighbours_from_9_1_on() {
     }
 }
 
-/// PR 2227: the best replica's request says FORCEACK, so that who has not heard of the FAIL votes
-/// for it.
+/// PR 2227: the best replica's request has FORCEACK, so voters that have not seen the FAIL vote for
+/// it.
 #[test]
 fn the_best_replica_asks_for_votes_at_all_events_from_9_1_on() {
     for (version, forces) in [("8.1", false), ("9.0", false), ("9.1", true), ("9.2", true)] {
@@ -333,8 +332,8 @@ fn the_best_replica_asks_for_votes_at_all_events_from_9_1_on() {
     }
 }
 
-/// PR 1813: measured, others know an epoch that was taken without a vote after 6 to 12 ms with 8.1
-/// and later, after 600 ms with 8.0.1.
+/// PR 1813. Measured: peers learn of an epoch taken without a vote after 6 to 12 ms with 8.1 and
+/// later, and after 600 ms with 8.0.1.
 #[test]
 fn all_are_told_of_an_epoch_without_a_vote_from_8_1_on() {
     for (version, told) in [
@@ -356,7 +355,7 @@ fn all_are_told_of_an_epoch_without_a_vote_from_8_1_on() {
     }
 }
 
-/// B hears that its primary A follows E, and does so too; from 9.0 on it tells everybody.
+/// B learns that its primary A replicates E, and follows E too. Since 9.0 it broadcasts that.
 #[test]
 fn a_sub_replica_tells_all_whom_it_follows_from_9_0_on() {
     for (version, told) in [("8.0.9", 0), ("8.1", 0), ("9.0", 4), ("9.1", 4)] {

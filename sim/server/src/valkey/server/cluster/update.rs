@@ -1,5 +1,5 @@
-//! Slots change their owner (`clusterUpdateSlotsConfigWith`, `clusterSetPrimary`, 8.0.1,
-//! cluster_legacy.c).
+//! Changes of slot ownership and of primary (`clusterUpdateSlotsConfigWith`, `clusterSetPrimary`,
+//! 8.0.1, cluster_legacy.c).
 
 use super::owners::{SlotOwner, set_partner};
 use super::packet::SlotsId;
@@ -12,7 +12,7 @@ use crate::valkey::note::ClusterEvent;
 use crate::valkey::server::Turn;
 
 impl Cluster {
-    /// An UPDATE: somebody tells what a third claims.
+    /// Handles an UPDATE, which relays the claim of a third node.
     pub(super) fn update_arrives(
         &mut self,
         about: NodeId,
@@ -29,17 +29,18 @@ impl Cluster {
         self.update_slots_config_with(about, epoch, slots, turn);
     }
 
-    /// The node itself knows better whether it is a primary.
+    /// An UPDATE never changes the receiver's own role.
     fn set_node_as_primary_by_update(&mut self, about: NodeId) {
         if about != self.me {
             self.set_node_as_primary(about);
         }
     }
 
-    /// `clusterUpdateSlotsConfigWith` (8.0.1, cluster_legacy.c:2443): a primary claims slots under
-    /// an epoch. A slot changes its owner if it has none or one of a lower epoch; whoever loses
-    /// the last of its slots so, or whose primary does, becomes the claimer's replica, unless
-    /// that is of another shard and `cluster-allow-replica-migration` is off.
+    /// `clusterUpdateSlotsConfigWith` (8.0.1, cluster_legacy.c:2443) applies a primary's claim. A
+    /// slot changes owner if it has none, or one with a lower epoch.
+    ///
+    /// If this node or its primary loses its last slot, the node becomes a replica of the claimant,
+    /// unless that is in another shard and `cluster-allow-replica-migration` is off.
     pub(super) fn update_slots_config_with(
         &mut self,
         sender: NodeId,
@@ -118,14 +119,13 @@ impl Cluster {
                 self.todo.update_state = true;
             }
         } else if !self.scratch.is_empty() {
-            // The node stays a primary: keys of slots that it has lost go.
+            // The node stays a primary, and deletes the keys of the lost slots.
             let lost = Box::new(self.scratch.clone());
             self.wants.push(Want::DeleteKeys(lost));
         }
     }
 
-    /// All slots of a node are another's now, with what is said of those that are on the move
-    /// (PR 2301).
+    /// Moves all slots of `from` to `to`, including their migration states (PR 2301).
     pub(super) fn move_slots(&mut self, from: NodeId, to: NodeId, turn: &mut Turn<'_>) {
         let slots: Vec<_> = self.owners.ranges_of(from).collect();
         let partners = self.migrating.iter_mut().chain(&mut self.importing);
@@ -137,7 +137,7 @@ impl Cluster {
         }
     }
 
-    /// Slots become another node's, whoever had them.
+    /// Assigns slots to `to`, regardless of their current owner.
     pub(super) fn give_slots(&mut self, slots: &[SlotRange], to: NodeId, turn: &mut Turn<'_>) {
         for slots in slots {
             self.del_slots(*slots);
@@ -154,7 +154,8 @@ impl Cluster {
         self.note(what, turn);
     }
 
-    /// Slots that the sender does not claim; one that is on the move comes alone.
+    /// Handles slots that the sender does not claim. A migrating or importing slot is passed by
+    /// itself.
     fn slots_not_claimed(
         &mut self,
         slots: SlotRange,
@@ -164,7 +165,7 @@ impl Cluster {
     ) {
         let slot = slots.first;
         if self.owners.of(slot) == Some(sender) {
-            // They stay bound to it until somebody else claims them.
+            // The slots stay assigned to the sender until another node claims them.
             self.set_claimed(slots, sender, false);
         }
         if let Some(target) = self.migrating_to(slot)
@@ -172,12 +173,12 @@ impl Cluster {
             && (self.node(target).config_epoch < epoch || !self.node(target).is_primary())
             && self.node(target).shard == self.node(sender).shard
         {
-            // The target of the move has failed over.
+            // The migration's target has failed over.
             set_partner(&mut self.migrating, slot, Some(sender));
             self.todo.save_config = true;
         }
         if self.myself().is_primary() && self.importing_from(slot) == Some(sender) {
-            // The source has given the slot away, so it is this node's.
+            // The source has given up the slot, so this node takes it.
             set_partner(&mut self.importing, slot, None);
             if self.owners.of(slot) != Some(self.me) {
                 self.del_slots(slots);
@@ -189,8 +190,8 @@ impl Cluster {
         }
     }
 
-    /// The source of a slot that this node is importing has failed over, or somebody else has
-    /// taken the slot.
+    /// Updates the import of a slot after its source has failed over, or cancels it if another
+    /// shard has taken the slot.
     fn follow_import_source(&mut self, slot: HashSlot, sender: NodeId) {
         if let Some(source) = self.importing_from(slot)
             && source != sender
@@ -200,8 +201,8 @@ impl Cluster {
         }
     }
 
-    /// `clusterSetPrimary` (8.0.1, cluster_legacy.c:5473). That an election for the old primary is
-    /// void is PR 782 (8.0).
+    /// `clusterSetPrimary` (8.0.1, cluster_legacy.c:5473). Since PR 782 (8.0) it also cancels an
+    /// election for the old primary.
     pub(super) fn set_primary(
         &mut self,
         primary: NodeId,
@@ -223,7 +224,7 @@ impl Cluster {
         self.set_replicaof(me, Some(primary));
         let myself = self.node_mut(me);
         myself.shard = shard;
-        // Up to 9.1 a replica goes on saying that its primary has failed, whoever that is now.
+        // Up to 9.1 a replica keeps its primary-failed flag when it changes primary.
         myself.primary_failed &= turn.behaviour.cluster.stale_fail_flag;
         self.wants.push(Want::SetPrimary {
             primary,

@@ -1,4 +1,4 @@
-//! A primary votes, or does not (`clusterSendFailoverAuthIfNeeded`, 8.0.1,
+//! The voter's side of a cluster election (`clusterSendFailoverAuthIfNeeded`, 8.0.1,
 //! cluster_legacy.c:4286).
 
 use super::owners::SlotOwner;
@@ -11,7 +11,7 @@ use crate::valkey::note::{ClusterEvent, ClusterHealth, VoteRefusal};
 use crate::valkey::server::Turn;
 
 impl Cluster {
-    /// A replica asks for a vote.
+    /// Handles a replica's vote request.
     pub(super) fn send_failover_auth_if_needed(
         &mut self,
         sender: NodeId,
@@ -41,8 +41,8 @@ impl Cluster {
         self.note(ClusterEvent::Voted { to: sender, epoch }, turn);
     }
 
-    /// Tells the replica what it lacks, as far as the version does: the owner of its slots, on the
-    /// connection on which the refusal follows.
+    /// Sends the version's response to a refused request: an UPDATE with the slots' owner, then a
+    /// NACK on the same link.
     fn explain_refusal(
         &mut self,
         sender: NodeId,
@@ -64,13 +64,13 @@ impl Cluster {
         }
     }
 
-    /// Whether the node was started again a moment ago and has not found the cluster healthy since
+    /// Returns whether the node has just restarted and has not seen the cluster up since
     /// (`safe_to_join`, PR 1032).
     fn has_just_started(&self, turn: &Turn<'_>) -> bool {
         self.state != ClusterHealth::Ok && self.writable_from.is_none_or(|from| turn.now < from)
     }
 
-    /// Who has one of the slots that a packet claims, under an epoch later than the packet's.
+    /// Returns a node that owns one of the packet's slots under a later epoch.
     pub(super) fn later_owner(&self, packet: &Packet, turn: &Turn<'_>) -> Option<NodeId> {
         let claimed = turn.packets.slots(packet.slots).ranges();
         let mut owners = claimed.flat_map(|slots| self.owners.claims_within(slots));
@@ -81,7 +81,7 @@ impl Cluster {
         })
     }
 
-    /// Why a vote is refused, in the order in which Valkey asks.
+    /// Returns the reason to refuse a vote, with the checks in Valkey's order.
     fn refusal(&self, sender: NodeId, request: &Packet, turn: &Turn<'_>) -> Option<VoteRefusal> {
         let rules = &turn.behaviour.cluster;
         if !rules.restarted_votes && self.has_just_started(turn) {
@@ -100,7 +100,7 @@ impl Cluster {
         if !primary.is_failed() && !request.force_ack {
             return Some(VoteRefusal::PrimaryIsUp);
         }
-        // In 8.0 that counts for manual failovers as well.
+        // In 8.0 this also applies to manual failovers.
         let pause = turn.config.cluster_node_timeout.times(2);
         let voted_lately = |at| turn.now.since(at) < pause;
         if rules.votes_are_rationed && primary.voted_at.is_some_and(voted_lately) {

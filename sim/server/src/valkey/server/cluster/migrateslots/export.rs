@@ -1,5 +1,5 @@
-//! The source's end of a slot migration: from `CLUSTER MIGRATESLOTS` to the news that the target
-//! has the slots.
+//! The source's side of a slot migration, from `CLUSTER MIGRATESLOTS` until it learns that the
+//! target owns the slots.
 
 use super::{End, Job, Owner};
 use crate::valkey::address::{AddressBook, NodeId};
@@ -17,20 +17,20 @@ use crate::valkey::server::{Effect, Input, LinkNo, Server, Turn};
 use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
 use rebound_engine::{Duration, Time};
 
-/// How far it has got (`SLOT_EXPORT_…`).
+/// `SLOT_EXPORT_…`
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 enum State {
     Connecting,
     ReadAuthResponse,
     ReadEstablishResponse,
-    /// Until `clusterCron` begins it.
+    /// Waiting for `clusterCron` to start the snapshot.
     WaitingToSnapshot,
-    /// A child process sends the keys, and then ends.
+    /// A child process is sending the keys.
     Snapshotting {
         until: Time,
         snapshot: SnapshotId,
     },
-    /// They are sent; what clients have written since waits until the child is known to be gone.
+    /// The keys are sent. Later writes are buffered until the child has been reaped.
     Snapshotted,
     Streaming,
     WaitingToPause,
@@ -50,11 +50,12 @@ pub(super) struct Export {
     is_cut: bool,
 }
 
-/// For how long writes stay paused after the target was let take the slots
+/// The minimum time that writes stay paused after the source has granted the slots
 /// (`CLUSTER_OPERATION_TIMEOUT`).
 const PROPAGATION: Duration = Duration::millis(2_000);
-/// What a connection's own buffer takes; only more counts for `slot-migration-max-failover-repl-bytes`,
-/// which is zero (`PROTO_REPLY_CHUNK_BYTES`, `getClientOutputBufferMemoryUsage`, networking.c).
+/// The size of a connection's static reply buffer. Only output beyond it counts for
+/// `slot-migration-max-failover-repl-bytes`, which is zero (`PROTO_REPLY_CHUNK_BYTES`,
+/// `getClientOutputBufferMemoryUsage`, networking.c).
 const OWN_BUFFER: u64 = 16 * 1_024;
 
 impl Export {
@@ -101,7 +102,7 @@ impl Export {
         turn.effects.push(Effect::LinkSend(self.link, message));
     }
 
-    /// A write on one of the slots, once the snapshot has been begun.
+    /// Buffers a write to one of the slots, once the snapshot has started.
     pub(super) fn feed(&mut self, op: ReplOp) {
         match self.state {
             State::Connecting
@@ -193,7 +194,7 @@ impl Server {
         Reply::Ok
     }
 
-    /// Something happened on the connection to a target.
+    /// Handles an event on the connection to a target.
     pub(in crate::valkey::server) fn export_input(&mut self, input: Input, turn: &mut Turn<'_>) {
         let (Input::LinkConnected(link)
         | Input::LinkFailed(link, _)
@@ -228,7 +229,8 @@ impl Server {
                 | Input::Closed(..)
                 | Input::Bus(..) => {
                     export.is_cut = true;
-                    // The target may have the slots already: writes stay paused until that is known.
+                    // The target may already own the slots, so writes stay paused until that is
+                    // known.
                     if export.is_granted() {
                         Ok(())
                     } else {
@@ -245,7 +247,7 @@ impl Server {
         export.send(SyncSlots::Establish { source, slots }, turn);
     }
 
-    /// An answer or a command of the target.
+    /// Handles a reply or a command from the target.
     fn target_says(
         &mut self,
         job: &mut Job,
@@ -339,8 +341,8 @@ impl Server {
         self.replicas.iter().any(saves)
     }
 
-    /// What waits for `clusterCron`: the snapshot, for which no other child process may run, and the
-    /// end of that child.
+    /// The steps that wait for `clusterCron`: starting the snapshot once no other child process
+    /// runs, reaping its child, and retrying the pause.
     pub(super) fn export_cron(&mut self, job: &mut Job, turn: &mut Turn<'_>) {
         let End::Export(export) = &mut job.end else {
             return;
@@ -357,7 +359,7 @@ impl Server {
         }
     }
 
-    /// `proceedWithSlotMigration`, and what follows from who has the slots.
+    /// `proceedWithSlotMigration`, including the effects of a change of slot ownership.
     pub(super) fn proceed_with_export(
         &mut self,
         job: &mut Job,

@@ -1,5 +1,5 @@
-//! The target's end of a slot migration: from `CLUSTER SYNCSLOTS ESTABLISH` until the slots are its
-//! own, or the keys that have come are deleted again.
+//! The target's side of a slot migration, from `CLUSTER SYNCSLOTS ESTABLISH` until it owns the
+//! slots or has deleted the imported keys.
 
 use super::{End, Job, Owner};
 use crate::valkey::address::NodeId;
@@ -15,7 +15,7 @@ use crate::valkey::server::{ConnSlot, Effect, Server, Turn};
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
 
-/// How far it has got (`SLOT_IMPORT_…`).
+/// `SLOT_IMPORT_…`
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 enum State {
     WaitAck,
@@ -127,13 +127,13 @@ impl Server {
         }
     }
 
-    /// Carries out what comes of another shard's slots, here and on the replicas.
+    /// Applies an import operation and propagates it to the replicas.
     fn import_op(&mut self, op: ReplOp, turn: &Turn<'_>) {
         self.carry_out_import(op, turn);
         self.propagate(op);
     }
 
-    /// The same, on a replica too.
+    /// Applies an import operation locally, on the target or on one of its replicas.
     pub(in crate::valkey::server) fn carry_out_import(&mut self, op: ReplOp, turn: &Turn<'_>) {
         if let (ReplOp::Import(snapshot, slots), Some(cluster)) = (op, &self.cluster) {
             let keys_per_tag = cluster.spec.keys_per_tag;
@@ -141,7 +141,7 @@ impl Server {
             self.data.import(turn.snapshots.get(snapshot), is_one);
             return;
         }
-        // A key of another kind is the application's affair.
+        // A type mismatch is an application error, and leaves the key unchanged.
         let _ = self.data.apply(op);
     }
 
@@ -169,8 +169,8 @@ impl Server {
         }
     }
 
-    /// Imports that are over: keys of slots that are not this node's are deleted, and the replicas
-    /// are told (`delKeysNotOwnedByMyself`, `propagateSyncSlotsFinish`).
+    /// Cleans up finished imports: deletes the keys of slots that this node does not own, and
+    /// notifies the replicas (`delKeysNotOwnedByMyself`, `propagateSyncSlotsFinish`).
     pub(super) fn clean_up_imports(&mut self, turn: &Turn<'_>) {
         let Some(cluster) = &self.cluster else { return };
         let runs = |slots: &SlotRange| {
@@ -191,8 +191,8 @@ impl Server {
 }
 
 impl Cluster {
-    /// The node has lost slots to `taker`, perhaps some that a migration had brought. If it was
-    /// giving them away itself, nothing is undone.
+    /// Traces the migrations whose slots the node has just lost to `taker`. Slots that the node is
+    /// exporting itself do not count.
     #[cold]
     pub(in crate::valkey::server::cluster) fn note_undone_migrations(
         &mut self,
@@ -212,9 +212,9 @@ impl Cluster {
         self.migrated = migrated;
     }
 
-    /// `performSlotImportJobFailover`: the slots are this node's from now on, under an epoch that it
-    /// gives itself. Others hear of it from the next `clusterBeforeSleep`, for which nothing wakes
-    /// the node: on an idle one, that is the next cron's (measured with 9.1.2: 77 and 107 ms later).
+    /// `performSlotImportJobFailover`: the node bumps its epoch and takes the slots. The broadcast
+    /// waits for the next `clusterBeforeSleep`, which on an idle node follows the next cron
+    /// (measured with 9.1.2: 77 and 107 ms later).
     fn take_slots(&mut self, slots: SlotRange, turn: &mut Turn<'_>) {
         self.bump_config_epoch(turn);
         self.give_slots(&[slots], self.me, turn);

@@ -1,8 +1,8 @@
-//! Atomic slot migration (9.0, cluster_migrateslots.c): the source sends the keys of some slots,
-//! then what clients write to them, pauses writes, and lets the target take the slots.
+//! Atomic slot migration (9.0, cluster_migrateslots.c). The source sends the slots' keys and the
+//! writes that follow, pauses writes, and lets the target take the slots.
 //!
-//! Each end keeps a job. Clients cannot read the target's keys until the slots are its own; if it gets
-//! nowhere they are deleted, as they are by a replica that is promoted meanwhile.
+//! Each end keeps a job. Clients cannot read the imported keys until the target owns the slots. The
+//! keys are deleted if the import fails, and on a replica that is promoted meanwhile.
 
 mod export;
 mod import;
@@ -26,9 +26,9 @@ use rebound_engine::Time;
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Job {
     slots: SlotRange,
-    /// Who is at the other end.
+    /// The node at the other end.
     peer: NodeId,
-    /// When something has come from there last.
+    /// The time of the last message from the peer.
     heard_at: Time,
     end: End,
 }
@@ -39,7 +39,7 @@ enum End {
     Import(Import),
 }
 
-/// Whose the slots of a job are.
+/// The current owner of a job's slots.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Owner {
     Me,
@@ -59,7 +59,7 @@ impl Cluster {
         }
     }
 
-    /// What `validateSlotMigrationCanStartOrReply` asks at both ends.
+    /// The checks of `validateSlotMigrationCanStartOrReply`, at both ends.
     fn refuses_migration(&self) -> Option<ErrorKind> {
         if !self.myself().is_primary() {
             Some(ErrorKind::MigrateSlotsOnReplica)
@@ -72,12 +72,12 @@ impl Cluster {
         }
     }
 
-    /// Whether a target may take slots, and has not been heard of since.
+    /// Returns whether this node has granted slots to a target and does not know the outcome yet.
     pub(super) fn lets_slots_go(&self) -> bool {
         self.jobs.iter().any(Job::is_granted)
     }
 
-    /// When a job does something without input.
+    /// Returns the time of the next job step that needs no input.
     pub(in crate::valkey::server) fn next_migration_step(&self) -> Time {
         let steps = self.jobs.iter().map(|job| match &job.end {
             End::Export(export) => export.next_step(),
@@ -86,7 +86,7 @@ impl Cluster {
         steps.min().unwrap_or(Time::NEVER)
     }
 
-    /// `clusterFeedSlotExportJobs`: a write is handed on to those who get its slot.
+    /// `clusterFeedSlotExportJobs`: forwards a write to the exports of its slot.
     #[inline]
     pub(in crate::valkey::server) fn feed_slot_exports(&mut self, op: ReplOp) {
         if let (false, Some(key)) = (self.jobs.is_empty(), op.key()) {
@@ -101,7 +101,7 @@ impl Cluster {
 }
 
 impl Server {
-    /// Lets each job work with the server, and forgets those that are over.
+    /// Runs `step` on each job. An `Err` carries the job's final step, and finishes the job.
     fn with_jobs(
         &mut self,
         turn: &mut Turn<'_>,
@@ -126,8 +126,7 @@ impl Server {
         self.unpause_after_exports(turn);
     }
 
-    /// `finishSlotMigrationJob`. What has come of an import that failed is deleted before the
-    /// turn's end.
+    /// `finishSlotMigrationJob`. The keys of a failed import are deleted before the turn ends.
     fn finish_job(&mut self, job: &mut Job, how: MigrationStep, turn: &mut Turn<'_>) {
         self.note_job(job, how, turn);
         match &mut job.end {
@@ -175,7 +174,7 @@ impl Server {
         });
     }
 
-    /// What follows from who has the slots now, and from pauses that are over
+    /// Advances the jobs after ownership changes and expired pauses
     /// (`clusterUpdateSlotExportsOnOwnershipChange`, `clusterUpdateSlotImportsOnOwnershipChange`,
     /// `proceedWithSlotMigration`).
     pub(super) fn slot_migrations_before_sleep(&mut self, turn: &mut Turn<'_>) {
@@ -192,7 +191,7 @@ impl Server {
                 }
             });
         }
-        // What it waited for may also have ended elsewhere, by a command.
+        // A command can also end the migration that a manual failover waits for.
         let waits = |cluster: &Cluster| cluster.manual_failover_waits();
         if self.cluster.as_deref().is_some_and(waits) {
             self.with_cluster(turn, Cluster::take_up_manual_failover);
@@ -202,7 +201,7 @@ impl Server {
         }
     }
 
-    /// Whether a connection that the node has opened is a migration's.
+    /// Returns whether an outgoing connection belongs to an export.
     pub(in crate::valkey::server) fn exports_by(
         &self,
         link: crate::valkey::server::LinkNo,
@@ -212,7 +211,7 @@ impl Server {
         cluster.is_some_and(|cluster| cluster.jobs.iter().any(is))
     }
 
-    /// An accepted connection is gone, perhaps a migration's.
+    /// Fails the import on a closed connection, if there is one.
     pub(in crate::valkey::server) fn import_lost(&mut self, conn: ConnSlot, turn: &mut Turn<'_>) {
         let Some(cluster) = &self.cluster else { return };
         if !cluster.jobs.is_empty() {
@@ -232,7 +231,7 @@ impl Server {
         });
     }
 
-    /// `CLUSTER CANCELSLOTMIGRATIONS`: those that this node exports.
+    /// `CLUSTER CANCELSLOTMIGRATIONS` cancels this node's exports.
     pub(in crate::valkey::server) fn cancel_slot_migrations_command(
         &mut self,
         turn: &mut Turn<'_>,
@@ -259,7 +258,7 @@ impl Server {
         }
     }
 
-    /// Before 9.0 there is no such command; outside cluster mode there is none that works.
+    /// Returns the error for a migration command outside cluster mode, or `unknown` before 9.0.
     fn lacks_slot_migration(&self, unknown: ErrorKind, turn: &Turn<'_>) -> Option<ErrorKind> {
         if self.cluster.is_none() {
             Some(ErrorKind::ClusterDisabled)
@@ -276,7 +275,7 @@ impl Job {
         matches!(&self.end, End::Export(export) if export.is_granted())
     }
 
-    /// Sends an `ACK`, where the other end can take one (`canSlotMigrationJobSendAck`).
+    /// Sends an `ACK`, if the job's state allows one (`canSlotMigrationJobSendAck`).
     fn acknowledge(&self, turn: &mut Turn<'_>) {
         match &self.end {
             End::Export(export) if export.acknowledges() => export.send(SyncSlots::Ack, turn),

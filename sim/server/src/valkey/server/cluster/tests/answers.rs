@@ -1,12 +1,12 @@
-//! What a replica makes of votes and refusals, and when.
+//! Unit tests of a candidate's handling of votes and refusals.
 
 use super::*;
 use crate::valkey::note::VoteRefusal;
 
-/// Who can vote beside A, which has failed.
+/// The voting primaries other than A, which has failed.
 const VOTERS: [NodeId; 6] = [C, D, E, NodeId(5), NodeId(6), NodeId(7)];
 
-/// B, a replica of A, has asked for votes.
+/// Returns B, a replica of A, after it has requested votes.
 fn candidate(version: &str) -> Alone {
     let mut node = Alone::new(version, B, 8, Duration::secs(2));
     node.cluster.outside.data_age = Some(Duration::ZERO);
@@ -20,7 +20,7 @@ fn candidate(version: &str) -> Alone {
     node
 }
 
-/// Waits until it has asked for votes once more.
+/// Advances time until the node requests votes again.
 fn asks_again(node: &mut Alone) {
     let before = node.sent(BusKind::FailoverAuthRequest).len();
     let deadline = node.now + Duration::secs(600);
@@ -53,8 +53,8 @@ fn gives_up(node: &Alone) -> bool {
     node.effects.iter().any(reset)
 }
 
-/// Issue 4626: of seven voters A has failed and C fails after its answer. Four votes can still come
-/// together.
+/// Issue 4626: of seven voters, A has failed and C fails after replying. Four votes are still
+/// possible.
 #[test]
 fn who_fails_after_its_answer_is_subtracted_twice_in_9_2() {
     for (version, wrong) in [("9.2", true), ("9.2+answers-by-voter", false)] {
@@ -76,7 +76,7 @@ fn who_fails_after_its_answer_is_subtracted_twice_in_9_2() {
     }
 }
 
-/// PR 4700: all refuse for a reason that is as good in the next epoch.
+/// PR 4700: all voters refuse for a reason that also holds in the next epoch.
 #[test]
 fn refusals_that_a_new_epoch_does_not_change_count_in_9_2() {
     for (why, version, counts) in [
@@ -95,9 +95,9 @@ fn refusals_that_a_new_epoch_does_not_change_count_in_9_2() {
     }
 }
 
-/// A primary claims a later epoch, so the replica holds its election again; the votes for the first
-/// one come before it asks for others, and are enough to win the second. Versions before 8.0.5 give
-/// up no election.
+/// A primary claims a later epoch, so the replica restarts its election. The votes for the first
+/// election arrive before the second request, and suffice to win it. Versions before 8.0.5 never
+/// restart an election.
 #[test]
 fn late_votes_win_the_next_election_in_every_version() {
     for (version, wins) in [
