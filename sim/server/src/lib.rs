@@ -3,6 +3,7 @@
 //! An input changes a server's state and yields effects. A server reads no clock and owns no random
 //! generator, so the simulator, the model checker and the conformance harness share each rule.
 
+mod compat;
 pub mod sentinel;
 pub mod text;
 pub mod valkey;

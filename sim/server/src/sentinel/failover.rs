@@ -7,16 +7,14 @@ use serde::Deserialize;
 
 use super::instance::{Instance, Reconf};
 use super::interface::Context;
-use super::note::Note;
-use super::talk::Party;
-use super::{Sentinel, longer_ago};
+use super::{InstanceId, Sentinel, SentinelEvent, elapsed_exceeds};
 use crate::valkey::NodeId;
 use rebound_engine::{Duration, Time};
 
 /// How a primary is replaced.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Way {
+#[serde(rename = "Way", rename_all = "kebab-case")]
+pub enum FailoverMode {
     /// The replica is ordered to be a primary, whatever the old one does; that is converted later.
     #[default]
     Classic,
@@ -26,7 +24,7 @@ pub enum Way {
 
 /// `failover_state`
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
+enum FailoverStage {
     /// No failover.
     #[default]
     None,
@@ -36,7 +34,7 @@ enum Stage {
     SelectReplica,
     /// About to send `REPLICAOF NO ONE` to the replica, or `FAILOVER` to the primary
     /// (`SEND_REPLICAOF_NOONE`).
-    SendOrder,
+    SendCommand,
     /// Waiting for the selected replica's INFO to report that it is a primary.
     WaitPromotion,
     /// Pointing the other replicas to the promoted one.
@@ -47,60 +45,60 @@ enum Stage {
 
 /// The failover in progress, or what remains of the last one.
 #[derive(Debug, Default)]
-pub(super) struct Failover {
-    stage: Stage,
+pub(super) struct FailoverProgress {
+    stage: FailoverStage,
     /// `failover_state_change_time`
     since: Time,
     /// `failover_start_time`, or `None` if the next failover may start at once.
     pub(super) started: Option<Time>,
     /// `failover_epoch`
     pub(super) epoch: u32,
-    pub(super) way: Way,
+    pub(super) mode: FailoverMode,
     /// `SRI_FORCE_FAILOVER`: an operator asked for the failover, so it needs no election.
     forced: bool,
     /// `promoted_replica`
     pub(super) promoted: Option<NodeId>,
 }
 
-impl Failover {
-    fn enter(&mut self, stage: Stage, now: Time) {
+impl FailoverProgress {
+    fn enter(&mut self, stage: FailoverStage, now: Time) {
         self.stage = stage;
         self.since = now;
     }
 
     /// `SRI_FAILOVER_IN_PROGRESS`
-    pub(super) fn is_under_way(&self) -> bool {
-        self.stage != Stage::None
+    pub(super) fn is_in_progress(&self) -> bool {
+        self.stage != FailoverStage::None
     }
 
     /// Returns whether a coordinated failover is running and has not promoted a replica yet.
     pub(super) fn is_coordinating(&self) -> bool {
-        self.way == Way::Coordinated
-            && (Stage::WaitStart..=Stage::WaitPromotion).contains(&self.stage)
+        self.mode == FailoverMode::Coordinated
+            && (FailoverStage::WaitStart..=FailoverStage::WaitPromotion).contains(&self.stage)
     }
 
-    pub(super) fn is_to_switch(&self) -> bool {
-        self.stage == Stage::UpdateConfig
+    pub(super) fn is_ready_to_switch(&self) -> bool {
+        self.stage == FailoverStage::UpdateConfig
     }
 
-    pub(super) fn has_chosen(&self, who: Party) -> bool {
-        self.promoted.map(Party::Node) == Some(who)
+    pub(super) fn has_selected(&self, id: InstanceId) -> bool {
+        self.promoted.map(InstanceId::Node) == Some(id)
     }
 
     /// Returns whether the failover is waiting for this replica to report that it is a primary.
-    pub(super) fn waits_for(&self, who: Party) -> bool {
-        self.stage == Stage::WaitPromotion && self.has_chosen(who)
+    pub(super) fn waits_for(&self, id: InstanceId) -> bool {
+        self.stage == FailoverStage::WaitPromotion && self.has_selected(id)
     }
 
     /// Returns the promoted replica, once it has reported that it is a primary.
-    pub(super) fn replaced_by(&self) -> Option<NodeId> {
+    pub(super) fn confirmed_primary(&self) -> Option<NodeId> {
         self.promoted
-            .filter(|_| self.stage >= Stage::ReconfReplicas)
+            .filter(|_| self.stage >= FailoverStage::ReconfReplicas)
     }
 
     /// Records that the promoted replica has reported that it is a primary.
-    pub(super) fn succeed(&mut self, now: Time) {
-        self.enter(Stage::ReconfReplicas, now);
+    pub(super) fn confirm_promotion(&mut self, now: Time) {
+        self.enter(FailoverStage::ReconfReplicas, now);
     }
 }
 
@@ -110,32 +108,32 @@ impl Sentinel {
     /// A classic failover needs no election. For a coordinated one the primary is marked down until
     /// the next tick, because peers are asked for votes only while it is down. Releases that can
     /// coordinate set that mark in both modes (9.0.0).
-    pub(super) fn failover_command(&mut self, way: Way, ctx: &mut Context<'_>) {
-        if way == Way::Coordinated && !self.config.release.coordinates() {
+    pub(super) fn failover_command(&mut self, mode: FailoverMode, ctx: &mut Context<'_>) {
+        if mode == FailoverMode::Coordinated && !self.config.release.coordinates() {
             // Older releases reject the extra argument.
             return;
         }
-        let refused = if self.failover.is_under_way() {
-            Some(Note::RefusedInProgress)
+        let refused = if self.failover.is_in_progress() {
+            Some(SentinelEvent::RefusedInProgress)
         } else if self.select_replica(ctx.now).is_none() {
-            Some(Note::RefusedNoGoodReplica)
+            Some(SentinelEvent::RefusedNoGoodReplica)
         } else {
             None
         };
         if let Some(refused) = refused {
-            self.tell(refused, Party::Node(self.primary), ctx);
+            self.emit(refused, InstanceId::Node(self.primary), ctx);
             return;
         }
-        self.start_failover(way, ctx);
+        self.start_failover(mode, ctx);
         if self.config.release.coordinates() {
-            let place = self.primary_place();
-            let primary = &mut self.instances[place];
+            let index = self.primary_index();
+            let primary = &mut self.instances[index];
             primary.down = true;
             primary.down_at = Some(ctx.now);
         }
-        match way {
-            Way::Classic => self.failover.forced = true,
-            Way::Coordinated => self.ask_others(true, ctx),
+        match mode {
+            FailoverMode::Classic => self.failover.forced = true,
+            FailoverMode::Coordinated => self.ask_peers(true, ctx),
         }
     }
 
@@ -143,119 +141,119 @@ impl Sentinel {
     /// attempt started more than twice `failover-timeout` ago.
     pub(super) fn start_failover_if_needed(&mut self, ctx: &mut Context<'_>) -> bool {
         let pause = self.config.failover_timeout.times(2);
-        let lately =
+        let recent =
             (self.failover.started).is_some_and(|at| ctx.now < at || ctx.now.since(at) < pause);
-        let needed = self.objectively_down && !self.failover.is_under_way() && !lately;
+        let needed = self.objectively_down && !self.failover.is_in_progress() && !recent;
         if needed {
-            self.start_failover(Way::Classic, ctx);
+            self.start_failover(FailoverMode::Classic, ctx);
         }
         needed
     }
 
     /// `sentinelStartFailover`
-    fn start_failover(&mut self, way: Way, ctx: &mut Context<'_>) {
-        let primary = Party::Node(self.primary);
+    fn start_failover(&mut self, mode: FailoverMode, ctx: &mut Context<'_>) {
+        let primary = InstanceId::Node(self.primary);
         self.epoch += 1;
         self.failover.epoch = self.epoch;
-        self.failover.way = way;
+        self.failover.mode = mode;
         self.failover.forced = false;
-        self.failover.enter(Stage::WaitStart, ctx.now);
-        self.tell(Note::NewEpoch, primary, ctx);
-        self.tell(Note::TryFailover, primary, ctx);
-        self.failover.started = Some(self.later(ctx));
+        self.failover.enter(FailoverStage::WaitStart, ctx.now);
+        self.emit(SentinelEvent::NewEpoch, primary, ctx);
+        self.emit(SentinelEvent::TryFailover, primary, ctx);
+        self.failover.started = Some(self.desynced_now(ctx));
     }
 
     /// Runs one step of the state machine. Called in every tick.
     pub(super) fn advance_failover(&mut self, ctx: &mut Context<'_>) {
         match self.failover.stage {
-            Stage::None | Stage::UpdateConfig => {}
-            Stage::WaitStart => self.wait_for_election(ctx),
-            Stage::SelectReplica => match self.select_replica(ctx.now) {
-                None => self.give_up(Note::NoGoodReplica, ctx),
+            FailoverStage::None | FailoverStage::UpdateConfig => {}
+            FailoverStage::WaitStart => self.wait_for_election(ctx),
+            FailoverStage::SelectReplica => match self.select_replica(ctx.now) {
+                None => self.abort_failover(SentinelEvent::NoGoodReplica, ctx),
                 Some(node) => {
                     self.failover.promoted = Some(node);
-                    self.failover.enter(Stage::SendOrder, ctx.now);
-                    self.tell(Note::Selected, Party::Node(node), ctx);
+                    self.failover.enter(FailoverStage::SendCommand, ctx.now);
+                    self.emit(SentinelEvent::Selected, InstanceId::Node(node), ctx);
                 }
             },
-            Stage::SendOrder => match self.failover.way {
-                Way::Classic => self.order_promotion(ctx),
-                Way::Coordinated => self.order_failover(ctx),
+            FailoverStage::SendCommand => match self.failover.mode {
+                FailoverMode::Classic => self.send_promotion(ctx),
+                FailoverMode::Coordinated => self.send_coordinated_failover(ctx),
             },
-            Stage::WaitPromotion => {
-                if longer_ago(ctx.now, self.failover.since, self.config.failover_timeout) {
-                    self.give_up(Note::ReplicaTimeout, ctx);
+            FailoverStage::WaitPromotion => {
+                if elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout) {
+                    self.abort_failover(SentinelEvent::ReplicaTimeout, ctx);
                 }
             }
-            Stage::ReconfReplicas => self.reconfigure_replicas(ctx),
+            FailoverStage::ReconfReplicas => self.reconfigure_replicas(ctx),
         }
     }
 
     /// `sentinelFailoverWaitStart`. The election timeout counts from the desynchronised start time,
     /// which may be in the future.
     fn wait_for_election(&mut self, ctx: &mut Context<'_>) {
-        let elected = self.leader_of(self.failover.epoch, ctx) == Some(self.id);
-        let primary = Party::Node(self.primary);
+        let elected = self.get_leader(self.failover.epoch, ctx) == Some(self.id);
+        let primary = InstanceId::Node(self.primary);
         if elected || self.failover.forced {
-            self.failover.enter(Stage::SelectReplica, ctx.now);
-            self.tell(Note::ElectedLeader, primary, ctx);
+            self.failover.enter(FailoverStage::SelectReplica, ctx.now);
+            self.emit(SentinelEvent::ElectedLeader, primary, ctx);
             return;
         }
-        let patience = self
+        let timeout = self
             .config
             .failover_timeout
             .min(self.config.timers.election_timeout);
         let began = self.failover.started.unwrap_or(ctx.now);
-        if ctx.now > began && longer_ago(ctx.now, began, patience) {
-            self.give_up(Note::NotElected, ctx);
+        if ctx.now > began && elapsed_exceeds(ctx.now, began, timeout) {
+            self.abort_failover(SentinelEvent::NotElected, ctx);
         }
     }
 
     /// `sentinelFailoverSendReplicaOfNoOne`
-    fn order_promotion(&mut self, ctx: &mut Context<'_>) {
-        let Some((place, node)) = self.promoted_place() else {
+    fn send_promotion(&mut self, ctx: &mut Context<'_>) {
+        let Some((index, node)) = self.promoted_index() else {
             return;
         };
-        if self.instances[place].is_connected() && self.send_replica_of(place, None, ctx) {
-            self.failover.enter(Stage::WaitPromotion, ctx.now);
-            self.tell(Note::WaitPromotion, Party::Node(node), ctx);
-        } else if longer_ago(ctx.now, self.failover.since, self.config.failover_timeout) {
-            self.give_up(Note::ReplicaTimeout, ctx);
+        if self.instances[index].is_connected() && self.send_replica_of(index, None, ctx) {
+            self.failover.enter(FailoverStage::WaitPromotion, ctx.now);
+            self.emit(SentinelEvent::WaitPromotion, InstanceId::Node(node), ctx);
+        } else if elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout) {
+            self.abort_failover(SentinelEvent::ReplicaTimeout, ctx);
         }
     }
 
     /// `sentinelFailoverSendFailover`: sends `FAILOVER` with the rest of `failover-timeout`, which
     /// must be at least a second.
-    fn order_failover(&mut self, ctx: &mut Context<'_>) {
-        let Some((_, node)) = self.promoted_place() else {
+    fn send_coordinated_failover(&mut self, ctx: &mut Context<'_>) {
+        let Some((_, node)) = self.promoted_index() else {
             return;
         };
         let passed = ctx.now.since(self.failover.since);
         if self.config.failover_timeout < passed + Duration::secs(1) {
-            self.give_up(Note::PrimaryTimeout, ctx);
+            self.abort_failover(SentinelEvent::PrimaryTimeout, ctx);
             return;
         }
         let left = self.config.failover_timeout - passed;
-        let primary = self.primary_place();
+        let primary = self.primary_index();
         if self.instances[primary].is_connected() && self.send_failover(primary, node, left, ctx) {
-            self.failover.enter(Stage::WaitPromotion, ctx.now);
-            self.tell(Note::WaitPromotion, Party::Node(node), ctx);
+            self.failover.enter(FailoverStage::WaitPromotion, ctx.now);
+            self.emit(SentinelEvent::WaitPromotion, InstanceId::Node(node), ctx);
         }
     }
 
-    fn promoted_place(&self) -> Option<(usize, NodeId)> {
+    fn promoted_index(&self) -> Option<(usize, NodeId)> {
         let node = self.failover.promoted?;
-        Some((self.place(Party::Node(node))?, node))
+        Some((self.index_of(InstanceId::Node(node))?, node))
     }
 
     /// `sentinelAbortFailover` only resets Sentinel's state. It notifies no node, not even a
     /// primary to which it has sent `FAILOVER`.
-    fn give_up(&mut self, why: Note, ctx: &mut Context<'_>) {
-        self.tell(why, Party::Node(self.primary), ctx);
+    fn abort_failover(&mut self, why: SentinelEvent, ctx: &mut Context<'_>) {
+        self.emit(why, InstanceId::Node(self.primary), ctx);
         self.failover.promoted = None;
-        self.failover.way = Way::Classic;
+        self.failover.mode = FailoverMode::Classic;
         self.failover.forced = false;
-        self.failover.enter(Stage::None, ctx.now);
+        self.failover.enter(FailoverStage::None, ctx.now);
     }
 
     /// `sentinelSelectReplica`. A replica is eligible if it is reachable, its INFO is recent, and
@@ -264,7 +262,7 @@ impl Sentinel {
     ///
     /// A Sentinel that starts long after the primary died finds every link down for too long.
     fn select_replica(&self, now: Time) -> Option<NodeId> {
-        let primary = &self.instances[self.primary_place()];
+        let primary = &self.instances[self.primary_index()];
         let down_since = primary.down_at.filter(|_| primary.down);
         let info_age = match down_since {
             Some(_) => self.config.timers.ping_period.times(5),
@@ -285,17 +283,17 @@ impl Sentinel {
             let run_id = replica.run_id.unwrap_or(u32::MAX);
             (replica.priority, Reverse(replica.offset), run_id)
         });
-        match best?.who {
-            Party::Node(node) => Some(node),
-            Party::Sentinel(_) => None,
+        match best?.id {
+            InstanceId::Node(node) => Some(node),
+            InstanceId::Sentinel(_) => None,
         }
     }
 
     /// Returns whether `instance` is a replica that must be pointed to the promoted one.
-    fn is_to_follow(&self, instance: &Instance) -> bool {
-        let primary = Party::Node(self.primary);
-        let who = instance.who;
-        !instance.is_sentinel() && who != primary && !self.failover.has_chosen(who)
+    fn needs_reconf(&self, instance: &Instance) -> bool {
+        let primary = InstanceId::Node(self.primary);
+        let id = instance.id;
+        !instance.is_sentinel() && id != primary && !self.failover.has_selected(id)
     }
 
     /// `sentinelFailoverReconfNextReplica`: reconfigures the other replicas, `parallel-syncs` at a
@@ -305,32 +303,32 @@ impl Sentinel {
             return;
         };
         let busy = |reconf| matches!(reconf, Reconf::Sent(_) | Reconf::InProgress);
-        let under_way = self.instances.iter().filter(|each| busy(each.reconf));
-        let mut under_way = under_way.count() as u32;
-        for turn in 0..self.order.len() {
-            if under_way >= self.config.parallel_syncs {
+        let in_progress = self.instances.iter().filter(|each| busy(each.reconf));
+        let mut in_progress = in_progress.count() as u32;
+        for position in 0..self.order.len() {
+            if in_progress >= self.config.parallel_syncs {
                 break;
             }
-            let place = self.order[turn];
-            let instance = &self.instances[place];
-            let (who, reconf) = (instance.who, instance.reconf);
-            if !self.is_to_follow(instance) || reconf == Reconf::Done {
+            let index = self.order[position];
+            let instance = &self.instances[index];
+            let (id, reconf) = (instance.id, instance.reconf);
+            if !self.needs_reconf(instance) || reconf == Reconf::Done {
                 continue;
             }
             if let Reconf::Sent(at) = reconf
-                && longer_ago(ctx.now, at, self.config.timers.replica_reconf_timeout)
+                && elapsed_exceeds(ctx.now, at, self.config.timers.replica_reconf_timeout)
             {
-                self.instances[place].reconf = Reconf::Done;
-                self.tell(Note::ReconfSentTimeout, who, ctx);
+                self.instances[index].reconf = Reconf::Done;
+                self.emit(SentinelEvent::ReconfSentTimeout, id, ctx);
             }
-            let instance = &self.instances[place];
+            let instance = &self.instances[index];
             if busy(instance.reconf) || !instance.is_connected() {
                 continue;
             }
-            if self.send_replica_of(place, Some(promoted), ctx) {
-                self.instances[place].reconf = Reconf::Sent(ctx.now);
-                self.tell(Note::ReconfSent, who, ctx);
-                under_way += 1;
+            if self.send_replica_of(index, Some(promoted), ctx) {
+                self.instances[index].reconf = Reconf::Sent(ctx.now);
+                self.emit(SentinelEvent::ReconfSent, id, ctx);
+                in_progress += 1;
             }
         }
         self.detect_end(promoted, ctx);
@@ -339,32 +337,32 @@ impl Sentinel {
     /// `sentinelFailoverDetectEnd`: the failover ends when all reachable replicas are reconfigured,
     /// or after `failover-timeout`. The remaining replicas then get a best-effort `REPLICAOF`.
     fn detect_end(&mut self, promoted: NodeId, ctx: &mut Context<'_>) {
-        let promoted_down = self.place(Party::Node(promoted));
-        if promoted_down.is_some_and(|place| self.instances[place].down) {
+        let promoted_down = self.index_of(InstanceId::Node(promoted));
+        if promoted_down.is_some_and(|index| self.instances[index].down) {
             return;
         }
-        let mut others = self.instances.iter().filter(|each| self.is_to_follow(each));
+        let mut others = self.instances.iter().filter(|each| self.needs_reconf(each));
         let missing = others.any(|each| !each.down && each.reconf != Reconf::Done);
-        let late = longer_ago(ctx.now, self.failover.since, self.config.failover_timeout);
-        let primary = Party::Node(self.primary);
+        let late = elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout);
+        let primary = InstanceId::Node(self.primary);
         if late {
-            self.tell(Note::FailoverEndTimeout, primary, ctx);
+            self.emit(SentinelEvent::FailoverEndTimeout, primary, ctx);
         }
         if late || !missing {
-            self.tell(Note::FailoverEnd, primary, ctx);
-            self.failover.enter(Stage::UpdateConfig, ctx.now);
+            self.emit(SentinelEvent::FailoverEnd, primary, ctx);
+            self.failover.enter(FailoverStage::UpdateConfig, ctx.now);
         }
         if late {
-            for place in 0..self.instances.len() {
-                let instance = &self.instances[place];
-                let who = instance.who;
-                let told = matches!(instance.reconf, Reconf::Sent(_) | Reconf::Done);
-                if !self.is_to_follow(instance) || told || !instance.is_connected() {
+            for index in 0..self.instances.len() {
+                let instance = &self.instances[index];
+                let id = instance.id;
+                let sent = matches!(instance.reconf, Reconf::Sent(_) | Reconf::Done);
+                if !self.needs_reconf(instance) || sent || !instance.is_connected() {
                     continue;
                 }
-                if self.send_replica_of(place, Some(promoted), ctx) {
-                    self.instances[place].reconf = Reconf::Sent(ctx.now);
-                    self.tell(Note::ReconfSentBestEffort, who, ctx);
+                if self.send_replica_of(index, Some(promoted), ctx) {
+                    self.instances[index].reconf = Reconf::Sent(ctx.now);
+                    self.emit(SentinelEvent::ReconfSentBestEffort, id, ctx);
                 }
             }
         }

@@ -1,28 +1,28 @@
 //! Sentinel's state for a monitored node or peer (`sentinelValkeyInstance` and its `instanceLink`).
 
-use super::election::Ballot;
+use super::InstanceId;
+use super::election::VoteState;
 use super::interface::ConnSlot;
-use super::talk::Party;
 use crate::valkey::{Addr, Request, Role};
 use rebound_engine::{Duration, Time};
 
 /// The state of an outgoing connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Link {
+pub(super) enum InstanceLink {
     #[default]
     Closed,
     /// Connecting since this time.
-    Dialling(Time),
+    Connecting(Time),
     /// Established. The time is when connecting started.
     Open(Time),
 }
 
-impl Link {
+impl InstanceLink {
     /// Returns the time when connecting started.
     pub(super) fn dialled_at(self) -> Option<Time> {
         match self {
-            Link::Closed => None,
-            Link::Dialling(at) | Link::Open(at) => Some(at),
+            InstanceLink::Closed => None,
+            InstanceLink::Connecting(at) | InstanceLink::Open(at) => Some(at),
         }
     }
 }
@@ -44,10 +44,10 @@ pub(super) enum Reconf {
 /// A monitored node or a peer Sentinel.
 #[derive(Debug)]
 pub(super) struct Instance {
-    pub(super) who: Party,
-    pub(super) commands: Link,
+    pub(super) id: InstanceId,
+    pub(super) commands: InstanceLink,
     /// Always closed for a Sentinel.
-    pub(super) subscription: Link,
+    pub(super) subscription: InstanceLink,
     /// Requests that wait for the command connection.
     pub(super) queued: Vec<Request>,
     /// Requests that have no reply yet (`pending_commands`).
@@ -97,15 +97,15 @@ pub(super) struct Instance {
     pub(super) down_at: Option<Time>,
     pub(super) reconf: Reconf,
     /// A peer's vote and its report on the primary.
-    pub(super) ballot: Ballot,
+    pub(super) vote_state: VoteState,
 }
 
 impl Instance {
-    pub(super) fn new(who: Party) -> Instance {
+    pub(super) fn new(id: InstanceId) -> Instance {
         Instance {
-            who,
-            commands: Link::Closed,
-            subscription: Link::Closed,
+            id,
+            commands: InstanceLink::Closed,
+            subscription: InstanceLink::Closed,
             queued: Vec::new(),
             pending: 0,
             dialled_at: None,
@@ -132,13 +132,13 @@ impl Instance {
             down: false,
             down_at: None,
             reconf: Reconf::No,
-            ballot: Ballot::default(),
+            vote_state: VoteState::default(),
         }
     }
 
     /// Resets the instance as newly discovered (`createSentinelValkeyInstance`,
     /// `createInstanceLink`). If it never replies, it is down after `down-after`.
-    pub(super) fn meet(&mut self, role: Role, now: Time) {
+    pub(super) fn reinit(&mut self, role: Role, now: Time) {
         *self = Instance {
             ping_since: Some(now),
             pong_at: now,
@@ -148,36 +148,37 @@ impl Instance {
             role_since: now,
             follows_since: now,
             failing_over_since: now,
-            ballot: Ballot {
+            vote_state: VoteState {
                 answered_at: now,
-                ..Ballot::default()
+                ..VoteState::default()
             },
-            ..Instance::new(self.who)
+            ..Instance::new(self.id)
         };
     }
 
     pub(super) fn is_sentinel(&self) -> bool {
-        matches!(self.who, Party::Sentinel(_))
+        matches!(self.id, InstanceId::Sentinel(_))
     }
 
     /// The inverse of `link->disconnected`. A connection that is still being established counts.
     pub(super) fn is_connected(&self) -> bool {
-        self.commands != Link::Closed && (self.is_sentinel() || self.subscription != Link::Closed)
+        self.commands != InstanceLink::Closed
+            && (self.is_sentinel() || self.subscription != InstanceLink::Closed)
     }
 
     /// Marks a connection closed and drops its pending requests.
-    pub(super) fn lost(&mut self, slot: ConnSlot) {
+    pub(super) fn disconnect(&mut self, slot: ConnSlot) {
         if slot.is_subscription() {
-            self.subscription = Link::Closed;
+            self.subscription = InstanceLink::Closed;
         } else {
-            self.commands = Link::Closed;
+            self.commands = InstanceLink::Closed;
             self.pending = 0;
             self.queued.clear();
         }
     }
 
     /// Records a PING that is sent or queued (`sentinelSendPing`).
-    pub(super) fn note_ping(&mut self, now: Time) {
+    pub(super) fn record_ping(&mut self, now: Time) {
         self.pinged_at = Some(now);
         self.ping_since.get_or_insert(now);
     }

@@ -1,9 +1,8 @@
 //! Sentinel's inputs, effects and context.
 
-use super::failover::Way;
-use super::note::Note;
-use super::talk::{Hellos, Party, SentinelId};
-use crate::valkey::{NodeId, ParticularsLog, Reply, Request, Tag};
+use super::failover::FailoverMode;
+use super::{HelloLog, InstanceId, SentinelEvent, SentinelId};
+use crate::valkey::{InfoFieldsLog, NodeId, Reply, Request, Tag};
 use rebound_engine::{Chooser, Duration, StreamId, Time};
 
 /// An outgoing connection (`instanceLink`). Sentinel opens a command connection to every instance,
@@ -17,23 +16,23 @@ impl ConnSlot {
     const SENTINELS: u32 = 32;
 
     /// Returns the command connection to an instance.
-    pub const fn commands(who: Party) -> ConnSlot {
-        match who {
-            Party::Node(node) => ConnSlot(node.0 as u32 * 2),
-            Party::Sentinel(sentinel) => ConnSlot(ConnSlot::SENTINELS + sentinel.0 as u32 * 2),
+    pub const fn commands(id: InstanceId) -> ConnSlot {
+        match id {
+            InstanceId::Node(node) => ConnSlot(node.0 as u32 * 2),
+            InstanceId::Sentinel(sentinel) => ConnSlot(ConnSlot::SENTINELS + sentinel.0 as u32 * 2),
         }
     }
 
     /// Returns the connection that subscribes to hello messages.
-    pub(crate) const fn subscription(who: Party) -> ConnSlot {
-        ConnSlot(ConnSlot::commands(who).0 + 1)
+    pub(crate) const fn subscription(id: InstanceId) -> ConnSlot {
+        ConnSlot(ConnSlot::commands(id).0 + 1)
     }
 
     /// Returns the instance at the other end.
-    pub const fn who(self) -> Party {
+    pub const fn instance(self) -> InstanceId {
         match self.0.checked_sub(ConnSlot::SENTINELS) {
-            None => Party::Node(NodeId((self.0 / 2) as u16)),
-            Some(place) => Party::Sentinel(SentinelId((place / 2) as u8)),
+            None => InstanceId::Node(NodeId((self.0 / 2) as u16)),
+            Some(index) => InstanceId::Sentinel(SentinelId((index / 2) as u8)),
         }
     }
 
@@ -50,7 +49,7 @@ pub struct PeerSlot(pub u32);
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum SentinelCommand {
     /// `SENTINEL FAILOVER name [COORDINATED]`
-    Failover(Way),
+    Failover(FailoverMode),
     /// `SENTINEL RESET pattern`
     Reset,
 }
@@ -94,9 +93,9 @@ pub enum Effect {
     /// Record a trace event.
     Note {
         /// The kind of event.
-        what: Note,
+        what: SentinelEvent,
         /// The instance that the event concerns.
-        about: Party,
+        about: InstanceId,
         /// Sentinel's `current_epoch`.
         epoch: u32,
     },
@@ -117,9 +116,9 @@ pub struct Context<'a> {
     /// The random stream for disk latency.
     pub disk_stream: StreamId,
     /// The fields of the nodes' `INFO` replies.
-    pub particulars: &'a ParticularsLog,
+    pub particulars: &'a InfoFieldsLog,
     /// Hello messages in transit.
-    pub hellos: &'a mut Hellos,
+    pub hellos: &'a mut HelloLog,
     /// The output buffer for effects, in order.
     pub effects: &'a mut Vec<Effect>,
 }

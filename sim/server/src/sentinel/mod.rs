@@ -4,6 +4,7 @@
 //! quorum considers it down. Requests, replies and wake-ups go in; commands to nodes and to other
 //! Sentinels come out.
 
+mod commands;
 mod election;
 mod failover;
 mod hello;
@@ -11,37 +12,33 @@ mod info;
 mod instance;
 mod interface;
 mod monitor;
-mod note;
-mod orders;
 mod release;
-mod service;
-mod survey;
+mod report;
+mod requests;
 mod switch;
-mod talk;
 mod timers;
 
 #[cfg(test)]
 mod tests;
 
-pub use failover::Way;
+pub use crate::valkey::sentinel_messages::{
+    EVENTS, HELLO, Hello, HelloId, HelloLog, InstanceId, SentinelEvent, SentinelId, SentinelQuery,
+    SentinelReply, Vote,
+};
+pub use failover::FailoverMode;
 pub use interface::{ConnSlot, Context, Effect, Input, PeerSlot, SentinelCommand};
-pub use note::Note;
-pub use release::Release;
-pub use survey::{Survey, Watched};
-pub use talk::{Answer, Hello, HelloId, Hellos, Party, Query, SentinelId, Vote};
-pub use timers::Timers;
+pub use release::SentinelRelease;
+pub use report::{InstanceInfo, SentinelInfo};
+pub use timers::SentinelTimers;
 
-use self::election::Ballot;
-use self::failover::Failover;
+#[doc(hidden)]
+pub use crate::compat::sentinel::*;
+
+use self::election::VoteState;
+use self::failover::FailoverProgress;
 use self::instance::Instance;
-use crate::valkey::{Interests, NodeId, Role};
+use crate::valkey::{ClientIndex, NodeId, Role};
 use rebound_engine::{Calm, Distribution, Duration, Time};
-
-/// The channel `__sentinel__:hello`. A scenario cannot name it.
-pub const HELLO: u32 = u32::MAX;
-
-/// All channels on which Sentinels publish their events (`PSUBSCRIBE *`).
-pub const EVENTS: u32 = u32::MAX - 1;
 
 /// Sentinel's listening port (`REDIS_SENTINEL_PORT`).
 pub const PORT: u16 = 26379;
@@ -56,7 +53,7 @@ const HZ: u64 = 10;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SentinelConfig {
     /// The release of the Sentinel binary.
-    pub release: Release,
+    pub release: SentinelRelease,
     /// The number of Sentinels that must consider the primary down before a failover can start.
     pub quorum: u32,
     /// `down-after-milliseconds`
@@ -71,20 +68,20 @@ pub struct SentinelConfig {
     /// The time to rewrite the configuration file, which happens at every change.
     pub config_write: Distribution,
     /// The built-in periods and timeouts, which the file cannot set.
-    pub timers: Timers,
+    pub timers: SentinelTimers,
 }
 
 impl Default for SentinelConfig {
     fn default() -> Self {
         SentinelConfig {
-            release: Release::default(),
+            release: SentinelRelease::default(),
             quorum: 2,
             down_after: Duration::secs(30),
             failover_timeout: Duration::secs(180),
             parallel_syncs: 1,
             reboot_down_after: None,
             config_write: Distribution::Constant(Duration::ZERO),
-            timers: Timers::default(),
+            timers: SentinelTimers::default(),
         }
     }
 }
@@ -97,7 +94,7 @@ pub struct Sentinel {
     /// The primary in the initial configuration file.
     configured: NodeId,
     /// The file's `known-replica` and `known-sentinel` lines. A new Sentinel has none.
-    known: Vec<Party>,
+    known: Vec<InstanceId>,
     /// The node that this Sentinel considers the primary.
     primary: NodeId,
     /// The primary's `config_epoch`.
@@ -105,20 +102,20 @@ pub struct Sentinel {
     /// `current_epoch`
     epoch: u32,
     /// This Sentinel's own vote (`leader` and `leader_epoch`).
-    vote: Ballot,
+    vote: VoteState,
     /// The monitored nodes and the peer Sentinels.
     instances: Vec<Instance>,
     /// Indices into `instances`, in the iteration order of Valkey's hash tables.
     order: Vec<usize>,
     /// `SRI_O_DOWN`: a quorum considers the primary down.
     objectively_down: bool,
-    failover: Failover,
+    failover: FailoverProgress,
     /// The start of TILT mode, while it lasts.
     tilt: Option<Time>,
     /// `previous_time`
     ticked_at: Time,
     /// The subscribers to Sentinel's events.
-    subscribers: Interests,
+    subscribers: ClientIndex,
 }
 
 impl Sentinel {
@@ -127,7 +124,7 @@ impl Sentinel {
         id: SentinelId,
         config: SentinelConfig,
         primary: NodeId,
-        known: impl IntoIterator<Item = Party>,
+        known: impl IntoIterator<Item = InstanceId>,
     ) -> Sentinel {
         let mut sentinel = Sentinel {
             id,
@@ -137,14 +134,14 @@ impl Sentinel {
             primary,
             config_epoch: 0,
             epoch: 0,
-            vote: Ballot::default(),
+            vote: VoteState::default(),
             instances: Vec::new(),
             order: Vec::new(),
             objectively_down: false,
-            failover: Failover::default(),
+            failover: FailoverProgress::default(),
             tilt: None,
             ticked_at: Time::ZERO,
-            subscribers: Interests::default(),
+            subscribers: ClientIndex::default(),
         };
         sentinel.reset();
         sentinel
@@ -155,11 +152,12 @@ impl Sentinel {
         self.primary = self.configured;
         self.config_epoch = 0;
         self.epoch = 0;
-        self.vote = Ballot::default();
+        self.vote = VoteState::default();
         self.instances.clear();
-        let all = std::iter::once(Party::Node(self.configured)).chain(self.known.iter().copied());
+        let all =
+            std::iter::once(InstanceId::Node(self.configured)).chain(self.known.iter().copied());
         self.instances.extend(all.map(Instance::new));
-        self.forget_process();
+        self.clear_volatile_state();
     }
 
     /// Ends the process. The known instances, the epochs and the epoch of the last vote survive in
@@ -167,10 +165,10 @@ impl Sentinel {
     pub fn crash(&mut self) {
         self.primary = self.current_primary();
         self.vote.leader = None;
-        self.forget_process();
+        self.clear_volatile_state();
     }
 
-    fn forget_process(&mut self) {
+    fn clear_volatile_state(&mut self) {
         let Sentinel {
             id: _,
             config: _,
@@ -191,7 +189,7 @@ impl Sentinel {
         } = self;
         order.clear();
         *objectively_down = false;
-        *failover = Failover::default();
+        *failover = FailoverProgress::default();
         *tilt = None;
         *ticked_at = Time::ZERO;
         subscribers.clear();
@@ -202,36 +200,36 @@ impl Sentinel {
         match input {
             Input::Start => {
                 for instance in &mut self.instances {
-                    instance.meet(role_of(instance.who, self.primary), ctx.now);
+                    instance.reinit(role_of(instance.id, self.primary), ctx.now);
                 }
-                self.order_anew(ctx);
+                self.reshuffle(ctx);
                 if ctx.now == Time::ZERO && !self.known.is_empty() {
-                    self.have_run_before(ctx);
+                    self.randomize_phases(ctx);
                 }
                 self.ticked_at = ctx.now;
                 let tick = 1_000_000_000 / HZ;
-                let apart = Calm::Always(self.part_of(tick));
-                let first = (ctx.chooser).one_of(ctx.tick_stream, "tick", tick, apart);
+                let default = Calm::Always(self.phase_offset(tick));
+                let first = (ctx.chooser).one_of(ctx.tick_stream, "tick", tick, default);
                 ctx.effects.push(Effect::WakeAt(ctx.now + Duration(first)));
             }
             Input::Wake => self.tick(ctx),
-            Input::Command(SentinelCommand::Failover(way)) => self.failover_command(way, ctx),
+            Input::Command(SentinelCommand::Failover(mode)) => self.failover_command(mode, ctx),
             Input::Command(SentinelCommand::Reset) => self.reset_command(ctx),
-            Input::Connected(slot) => self.connected(slot, ctx),
+            Input::Connected(slot) => self.handle_connected(slot, ctx),
             Input::Disconnected(slot) => {
-                if let Some(place) = self.place(slot.who()) {
-                    self.instances[place].lost(slot);
+                if let Some(index) = self.index_of(slot.instance()) {
+                    self.instances[index].disconnect(slot);
                 }
             }
-            Input::Reply(slot, tag, reply) => self.replied(slot, tag, reply, ctx),
-            Input::Request(peer, request) => self.answer(peer, request, ctx),
+            Input::Reply(slot, tag, reply) => self.handle_reply(slot, tag, reply, ctx),
+            Input::Request(peer, request) => self.handle_request(peer, request, ctx),
             Input::Left(peer) => self.set_subscriber(peer, false),
         }
     }
 
     /// Gives the INFO and hello timers random phases, for a Sentinel that was running before time
     /// zero.
-    fn have_run_before(&mut self, ctx: &mut Context<'_>) {
+    fn randomize_phases(&mut self, ctx: &mut Context<'_>) {
         let mut part =
             |topic, period: Duration| Duration(ctx.chooser.below(ctx.tick_stream, topic, period.0));
         let timers = &self.config.timers;
@@ -245,39 +243,37 @@ impl Sentinel {
 
     /// Returns a phase offset unique to this Sentinel, so that by default no two timers fire
     /// together.
-    fn part_of(&self, period: u64) -> u64 {
+    fn phase_offset(&self, period: u64) -> u64 {
         period * u64::from(self.id.0 % 16) / 16
     }
 
-    fn order_anew(&mut self, ctx: &mut Context<'_>) {
+    fn reshuffle(&mut self, ctx: &mut Context<'_>) {
         self.order.clear();
-        for place in 0..self.instances.len() {
-            self.put_in_order(place, ctx);
+        for index in 0..self.instances.len() {
+            self.insert_at_random(index, ctx);
         }
     }
 
     /// Inserts an instance at a random position, because each process seeds its hash tables
     /// differently.
-    fn put_in_order(&mut self, place: usize, ctx: &mut Context<'_>) {
-        let turns = self.order.len() as u64 + 1;
-        let last = Calm::Always(turns - 1);
-        let turn = (ctx.chooser).one_of(ctx.tick_stream, "turn", turns, last);
-        self.order.insert(turn as usize, place);
+    fn insert_at_random(&mut self, index: usize, ctx: &mut Context<'_>) {
+        let positions = self.order.len() as u64 + 1;
+        let last = Calm::Always(positions - 1);
+        let position = (ctx.chooser).one_of(ctx.tick_stream, "turn", positions, last);
+        self.order.insert(position as usize, index);
     }
 
-    fn place(&self, who: Party) -> Option<usize> {
-        self.instances
-            .iter()
-            .position(|instance| instance.who == who)
+    fn index_of(&self, id: InstanceId) -> Option<usize> {
+        self.instances.iter().position(|instance| instance.id == id)
     }
 
-    fn primary_place(&self) -> usize {
-        self.place(Party::Node(self.primary))
+    fn primary_index(&self) -> usize {
+        self.index_of(InstanceId::Node(self.primary))
             .expect("the primary is one of those that it watches")
     }
 
-    fn is_primary(&self, place: usize) -> bool {
-        self.instances[place].who == Party::Node(self.primary)
+    fn is_primary(&self, index: usize) -> bool {
+        self.instances[index].id == InstanceId::Node(self.primary)
     }
 
     /// Returns all other Sentinels that this one has ever discovered.
@@ -289,28 +285,28 @@ impl Sentinel {
 
     /// Returns the known replicas.
     fn replicas(&self) -> impl Iterator<Item = &Instance> {
-        let primary = Party::Node(self.primary);
+        let primary = InstanceId::Node(self.primary);
         self.instances
             .iter()
-            .filter(move |instance| !instance.is_sentinel() && instance.who != primary)
+            .filter(move |instance| !instance.is_sentinel() && instance.id != primary)
     }
 
     /// `sentinelFlushConfig` blocks until the file is on disk. If two Sentinels start an election
     /// within that time, each has voted for itself.
-    fn save(&self, ctx: &mut Context<'_>) {
+    fn flush_config(&self, ctx: &mut Context<'_>) {
         let takes = (ctx.chooser).sample(ctx.disk_stream, "disk", &self.config.config_write);
         ctx.effects.push(Effect::Write(takes));
     }
 
     /// `sentinelEvent`: logs an event and publishes it to subscribers.
-    fn tell(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
-        self.log(what, about, ctx);
-        self.publish(what, about, ctx);
+    fn emit(&self, kind: SentinelEvent, about: InstanceId, ctx: &mut Context<'_>) {
+        self.log(kind, about, ctx);
+        self.publish(kind, about, ctx);
     }
 
-    fn log(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
+    fn log(&self, kind: SentinelEvent, about: InstanceId, ctx: &mut Context<'_>) {
         ctx.effects.push(Effect::Note {
-            what,
+            what: kind,
             about,
             epoch: self.epoch,
         });
@@ -318,14 +314,14 @@ impl Sentinel {
 }
 
 /// Returns an instance's role in Sentinel's table, regardless of the role that it reports.
-fn role_of(who: Party, primary: NodeId) -> Role {
-    if who == Party::Node(primary) {
+fn role_of(id: InstanceId, primary: NodeId) -> Role {
+    if id == InstanceId::Node(primary) {
         Role::Primary
     } else {
         Role::Replica
     }
 }
 
-fn longer_ago(now: Time, since: Time, span: Duration) -> bool {
+fn elapsed_exceeds(now: Time, since: Time, span: Duration) -> bool {
     now.since(since) > span
 }

@@ -1,19 +1,17 @@
 //! Sentinel's timer: reconnection, periodic commands and `SDOWN` detection
 //! (`sentinelHandleValkeyInstance`, 8.0.1).
 
-use super::instance::Link;
+use super::instance::InstanceLink;
 use super::interface::{ConnSlot, Context, Effect};
-use super::note::Note;
-use super::talk::Party;
-use super::{HELLO, HZ, MAX_PENDING, Sentinel, longer_ago};
+use super::{HELLO, HZ, InstanceId, MAX_PENDING, Sentinel, SentinelEvent, elapsed_exceeds};
 use crate::valkey::{Command, ErrorKind, Reply, Request, Role, Tag};
 use rebound_engine::{Duration, Time};
 
 /// The kind of a request, carried in its tag to route the reply.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Mark {
+pub(super) enum RequestKind {
     /// A command whose reply is discarded.
-    Order = 0,
+    Untracked = 0,
     Ping = 1,
     Info = 2,
     Hello = 3,
@@ -21,7 +19,7 @@ pub(super) enum Mark {
     Ask = 4,
 }
 
-impl Mark {
+impl RequestKind {
     pub(super) const fn tag(self) -> Tag {
         Tag::own(self as u32)
     }
@@ -32,17 +30,17 @@ impl Sentinel {
     /// then completes a finished failover.
     pub(super) fn tick(&mut self, ctx: &mut Context<'_>) {
         self.check_tilt(ctx);
-        let primary = self.primary_place();
-        self.attend(primary, ctx);
+        let primary = self.primary_index();
+        self.handle_instance(primary, ctx);
         for sentinels in [false, true] {
-            for turn in 0..self.order.len() {
-                let place = self.order[turn];
-                if place != primary && self.instances[place].is_sentinel() == sentinels {
-                    self.attend(place, ctx);
+            for position in 0..self.order.len() {
+                let index = self.order[position];
+                if index != primary && self.instances[index].is_sentinel() == sentinels {
+                    self.handle_instance(index, ctx);
                 }
             }
         }
-        if self.failover.is_to_switch() {
+        if self.failover.is_ready_to_switch() {
             self.switch_to_promoted(ctx);
         }
         let hz = HZ + ctx.chooser.below(ctx.tick_stream, "hz", HZ);
@@ -52,9 +50,13 @@ impl Sentinel {
 
     /// `sentinelCheckTiltCondition`: a process that has not run for two seconds enters TILT.
     fn check_tilt(&mut self, ctx: &mut Context<'_>) {
-        if longer_ago(ctx.now, self.ticked_at, self.config.timers.tilt_trigger) {
+        if elapsed_exceeds(ctx.now, self.ticked_at, self.config.timers.tilt_trigger) {
             self.tilt = Some(ctx.now);
-            self.tell(Note::TiltBegins, Party::Sentinel(self.id), ctx);
+            self.emit(
+                SentinelEvent::TiltBegins,
+                InstanceId::Sentinel(self.id),
+                ctx,
+            );
         }
         self.ticked_at = ctx.now;
     }
@@ -67,74 +69,73 @@ impl Sentinel {
             return true;
         }
         self.tilt = None;
-        self.tell(Note::TiltEnds, Party::Sentinel(self.id), ctx);
+        self.emit(SentinelEvent::TiltEnds, InstanceId::Sentinel(self.id), ctx);
         false
     }
 
-    fn attend(&mut self, place: usize, ctx: &mut Context<'_>) {
-        self.reconnect(place, ctx);
-        self.ask_regularly(place, ctx);
+    fn handle_instance(&mut self, index: usize, ctx: &mut Context<'_>) {
+        self.reconnect(index, ctx);
+        self.send_periodic_commands(index, ctx);
         if self.is_in_tilt(ctx) {
             return;
         }
-        self.check_down(place, ctx);
-        if self.is_primary(place) {
+        self.check_subjectively_down(index, ctx);
+        if self.is_primary(index) {
             self.check_objectively_down(ctx);
             if self.start_failover_if_needed(ctx) {
-                self.ask_others(true, ctx);
+                self.ask_peers(true, ctx);
             }
             self.advance_failover(ctx);
-            self.ask_others(false, ctx);
+            self.ask_peers(false, ctx);
         }
     }
 
     /// `sentinelReconnectInstance`: reconnects at most once a second. Requests are queued
     /// meanwhile.
-    fn reconnect(&mut self, place: usize, ctx: &mut Context<'_>) {
+    fn reconnect(&mut self, index: usize, ctx: &mut Context<'_>) {
         let now = ctx.now;
-        let instance = &mut self.instances[place];
-        let lately = |at| now.since(at) < self.config.timers.ping_period;
-        if instance.is_connected() || instance.dialled_at.is_some_and(lately) {
+        let instance = &mut self.instances[index];
+        let recent = |at| now.since(at) < self.config.timers.ping_period;
+        if instance.is_connected() || instance.dialled_at.is_some_and(recent) {
             return;
         }
         instance.dialled_at = Some(now);
-        let who = instance.who;
-        let subscribes = !instance.is_sentinel() && instance.subscription == Link::Closed;
+        let id = instance.id;
+        let subscribes = !instance.is_sentinel() && instance.subscription == InstanceLink::Closed;
         if subscribes {
-            instance.subscription = Link::Dialling(now);
+            instance.subscription = InstanceLink::Connecting(now);
         }
-        if instance.commands == Link::Closed {
-            instance.commands = Link::Dialling(now);
+        if instance.commands == InstanceLink::Closed {
+            instance.commands = InstanceLink::Connecting(now);
             instance.pending = 0;
-            instance.note_ping(now);
-            ctx.effects.push(Effect::Dial(ConnSlot::commands(who)));
-            self.send(place, Mark::Ping, Command::Ping, ctx);
+            instance.record_ping(now);
+            ctx.effects.push(Effect::Dial(ConnSlot::commands(id)));
+            self.send(index, RequestKind::Ping, Command::Ping, ctx);
         }
         if subscribes {
-            ctx.effects.push(Effect::Dial(ConnSlot::subscription(who)));
+            ctx.effects.push(Effect::Dial(ConnSlot::subscription(id)));
         }
     }
 
     /// Marks a connection established and sends its queued requests.
-    pub(super) fn connected(&mut self, slot: ConnSlot, ctx: &mut Context<'_>) {
-        let Some(place) = self.place(slot.who()) else {
+    pub(super) fn handle_connected(&mut self, slot: ConnSlot, ctx: &mut Context<'_>) {
+        let Some(index) = self.index_of(slot.instance()) else {
             return;
         };
-        let instance = &mut self.instances[place];
+        let instance = &mut self.instances[index];
         let link = if slot.is_subscription() {
             &mut instance.subscription
         } else {
             &mut instance.commands
         };
-        *link = Link::Open(link.dialled_at().unwrap_or(ctx.now));
+        *link = InstanceLink::Open(link.dialled_at().unwrap_or(ctx.now));
         if slot.is_subscription() {
             let request = Request {
-                tag: Mark::Order.tag(),
+                tag: RequestKind::Untracked.tag(),
                 command: Command::Subscribe(HELLO),
             };
             ctx.effects.push(Effect::Send(slot, request));
-        }
-        if !slot.is_subscription() {
+        } else {
             let queued = instance.queued.drain(..);
             ctx.effects
                 .extend(queued.map(|request| Effect::Send(slot, request)));
@@ -142,74 +143,74 @@ impl Sentinel {
     }
 
     /// `sentinelSendPeriodicCommands`
-    fn ask_regularly(&mut self, place: usize, ctx: &mut Context<'_>) {
+    fn send_periodic_commands(&mut self, index: usize, ctx: &mut Context<'_>) {
         let now = ctx.now;
-        let instance = &self.instances[place];
+        let instance = &self.instances[index];
         if !instance.is_connected() || instance.pending >= MAX_PENDING {
             return;
         }
-        let closely = self.objectively_down
-            || self.failover.is_under_way()
+        let needs_frequent_info = self.objectively_down
+            || self.failover.is_in_progress()
             || instance.link_down_seconds != 0;
-        let info_period = if !self.is_primary(place) && closely {
+        let info_period = if !self.is_primary(index) && needs_frequent_info {
             Duration::secs(1)
         } else {
             self.config.timers.info_period
         };
         let ping_period = self.config.down_after.min(self.config.timers.ping_period);
-        let due = |at: Option<Time>, period| at.is_none_or(|at| longer_ago(now, at, period));
+        let due = |at: Option<Time>, period| at.is_none_or(|at| elapsed_exceeds(now, at, period));
         let early = |by: Option<Time>| by.is_some_and(|by| now >= by);
         let info_due = !instance.is_sentinel()
             && (due(instance.info_at, info_period) || early(instance.info_by));
-        let ping_due = longer_ago(now, instance.pong_at, ping_period)
+        let ping_due = elapsed_exceeds(now, instance.pong_at, ping_period)
             && (instance.pinged_at).is_none_or(|at| now.since(at).times(2) > ping_period);
         let hello_due = (due(instance.published_at, self.config.timers.publish_period)
             || early(instance.hello_by))
-            && !self.would_be_postponed(place);
+            && !self.would_be_postponed(index);
         if info_due {
-            self.instances[place].info_by = None;
-            self.send(place, Mark::Info, Command::Info, ctx);
+            self.instances[index].info_by = None;
+            self.send(index, RequestKind::Info, Command::Info, ctx);
         }
         if ping_due {
-            self.instances[place].note_ping(now);
-            self.send(place, Mark::Ping, Command::Ping, ctx);
+            self.instances[index].record_ping(now);
+            self.send(index, RequestKind::Ping, Command::Ping, ctx);
         }
         if hello_due {
-            self.instances[place].hello_by = None;
-            self.say_hello(place, ctx);
+            self.instances[index].hello_by = None;
+            self.send_hello(index, ctx);
         }
     }
 
     /// Returns whether a write pause would postpone PUBLISH, and with it the following PINGs.
     /// Sentinel checks this since 9.0 (PR 1292).
-    fn would_be_postponed(&self, place: usize) -> bool {
-        let coordinates = self.is_primary(place) && self.failover.is_coordinating();
-        self.config.release.coordinates() && (coordinates || self.instances[place].failing_over)
+    fn would_be_postponed(&self, index: usize) -> bool {
+        let coordinates = self.is_primary(index) && self.failover.is_coordinating();
+        self.config.release.coordinates() && (coordinates || self.instances[index].failing_over)
     }
 
     /// Handles a reply, or a message on the subscription.
-    pub(super) fn replied(
+    pub(super) fn handle_reply(
         &mut self,
         slot: ConnSlot,
         tag: Tag,
         reply: Reply,
         ctx: &mut Context<'_>,
     ) {
-        let Some(place) = self.place(slot.who()) else {
+        let Some(index) = self.index_of(slot.instance()) else {
             return;
         };
-        let instance = &mut self.instances[place];
+        let instance = &mut self.instances[index];
         if slot.is_subscription() {
             instance.heard_at = Some(ctx.now);
             if let Reply::Published(message) = reply
                 && let Some(hello) = message.hello()
             {
-                self.hear_hello(ctx.hellos.get(hello), ctx);
+                self.process_hello(ctx.hellos.get(hello), ctx);
             }
             return;
         }
         instance.pending = instance.pending.saturating_sub(1);
-        if tag == Mark::Ping.tag() {
+        if tag == RequestKind::Ping.tag() {
             // `sentinelPingReplyCallback`
             let pong = reply == Reply::Pong;
             if pong {
@@ -221,65 +222,74 @@ impl Sentinel {
                 instance.ping_since = None;
             }
             instance.pong_at = ctx.now;
-        } else if tag == Mark::Hello.tag() {
+        } else if tag == RequestKind::Hello.tag() {
             if !matches!(reply, Reply::Error(_)) {
                 instance.published_at = Some(ctx.now);
             }
-        } else if tag == Mark::Info.tag() {
-            self.refresh(place, reply, ctx);
+        } else if tag == RequestKind::Info.tag() {
+            self.refresh_instance_info(index, reply, ctx);
         } else if let Reply::Sentinel(answer) = reply {
-            self.told_of_primary(slot, answer, ctx.now);
+            self.handle_primary_down_reply(slot, answer, ctx.now);
         }
     }
 
     /// `sentinelCheckSubjectivelyDown`: closes silent connections and marks unresponsive instances
     /// `SDOWN`. A primary is also down if it has reported the replica role for too long (issue
     /// 1291), or is still loading too long after a restart.
-    fn check_down(&mut self, place: usize, ctx: &mut Context<'_>) {
+    fn check_subjectively_down(&mut self, index: usize, ctx: &mut Context<'_>) {
         let now = ctx.now;
-        let is_primary = self.is_primary(place);
+        let is_primary = self.is_primary(index);
         let down_after = self.config.down_after;
-        let instance = &mut self.instances[place];
+        let instance = &mut self.instances[index];
         let silent = match (instance.ping_since, instance.is_connected()) {
             (Some(since), _) => now.since(since),
             (None, false) => now.since(instance.available_at),
             (None, true) => Duration::ZERO,
         };
-        let old = |link: Link| {
-            link.dialled_at()
-                .is_some_and(|at| longer_ago(now, at, self.config.timers.min_link_reconnect_period))
+        let old = |link: InstanceLink| {
+            link.dialled_at().is_some_and(|at| {
+                elapsed_exceeds(now, at, self.config.timers.min_link_reconnect_period)
+            })
         };
         let half = |since| now.since(since).times(2) > down_after;
         if old(instance.commands) && instance.ping_since.is_some_and(half) && half(instance.pong_at)
         {
-            let slot = ConnSlot::commands(instance.who);
-            instance.lost(slot);
+            let slot = ConnSlot::commands(instance.id);
+            instance.disconnect(slot);
             ctx.effects.push(Effect::Close(slot));
         }
         let unheard = (instance.heard_at)
-            .is_none_or(|at| longer_ago(now, at, self.config.timers.publish_period.times(3)));
+            .is_none_or(|at| elapsed_exceeds(now, at, self.config.timers.publish_period.times(3)));
         if old(instance.subscription) && unheard {
-            let slot = ConnSlot::subscription(instance.who);
-            instance.lost(slot);
+            let slot = ConnSlot::subscription(instance.id);
+            instance.disconnect(slot);
             ctx.effects.push(Effect::Close(slot));
         }
         let demoted = is_primary
             && instance.role == Role::Replica
-            && longer_ago(
+            && elapsed_exceeds(
                 now,
                 instance.role_since,
                 down_after + self.config.timers.info_period.times(2),
             );
         let loads = (instance.rebooted_at.zip(self.config.reboot_down_after))
-            .is_some_and(|(at, allowed)| longer_ago(now, at, allowed));
+            .is_some_and(|(at, allowed)| elapsed_exceeds(now, at, allowed));
         let down = silent > down_after || demoted || loads;
         if down != instance.down {
             instance.down = down;
-            let who = instance.who;
+            let id = instance.id;
             if down {
                 instance.down_at = Some(now);
             }
-            self.tell(if down { Note::Down } else { Note::Up }, who, ctx);
+            self.emit(
+                if down {
+                    SentinelEvent::Down
+                } else {
+                    SentinelEvent::Up
+                },
+                id,
+                ctx,
+            );
         }
     }
 }

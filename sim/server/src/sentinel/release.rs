@@ -5,7 +5,8 @@ use serde::Deserialize;
 
 /// A release of Sentinel.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-pub enum Release {
+#[serde(rename = "Release")]
+pub enum SentinelRelease {
     /// Up to 8.1: it knows nothing of `FAILOVER`.
     #[serde(rename = "8.0", alias = "8.1", alias = "7.2")]
     V8_0,
@@ -29,7 +30,7 @@ pub enum Release {
 
 /// The condition for sending `FAILOVER ABORT` before `REPLICAOF`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Abort {
+pub(super) enum AbortPolicy {
     /// The release does not know the command.
     Never,
     /// As in 9.0.0.
@@ -38,16 +39,18 @@ pub(super) enum Abort {
     InFailover,
 }
 
-impl Release {
+impl SentinelRelease {
     /// Returns the Sentinel release of a server binary with this version.
-    pub fn of_server(version: &str) -> Release {
+    pub fn of_server(version: &str) -> SentinelRelease {
         let mut numbers = version.split('.').map(|part| part.parse::<u32>());
         let mut next = || numbers.next().and_then(Result::ok);
         match (next(), next(), next()) {
-            (Some(9), Some(0), Some(0)) => Release::V9_0_0,
-            (Some(9), Some(0), Some(1..=4)) | (Some(9), Some(1), Some(0)) => Release::V9_1_0,
-            (Some(..9), _, _) => Release::V8_0,
-            (_, _, _) => Release::V9_0,
+            (Some(9), Some(0), Some(0)) => SentinelRelease::V9_0_0,
+            (Some(9), Some(0), Some(1..=4)) | (Some(9), Some(1), Some(0)) => {
+                SentinelRelease::V9_1_0
+            }
+            (Some(..9), _, _) => SentinelRelease::V8_0,
+            (_, _, _) => SentinelRelease::V9_0,
         }
     }
 
@@ -55,16 +58,16 @@ impl Release {
     /// skips hellos that a pause would postpone, and frees replicas that are stuck in a failover.
     pub const fn coordinates(self) -> bool {
         match self {
-            Release::V8_0 => false,
-            Release::V9_0_0 | Release::V9_0 | Release::V9_1_0 => true,
+            SentinelRelease::V8_0 => false,
+            SentinelRelease::V9_0_0 | SentinelRelease::V9_0 | SentinelRelease::V9_1_0 => true,
         }
     }
 
-    pub(super) const fn aborts(self) -> Abort {
+    pub(super) const fn abort_policy(self) -> AbortPolicy {
         match self {
-            Release::V8_0 => Abort::Never,
-            Release::V9_0_0 => Abort::Always,
-            Release::V9_0 | Release::V9_1_0 => Abort::InFailover,
+            SentinelRelease::V8_0 => AbortPolicy::Never,
+            SentinelRelease::V9_0_0 => AbortPolicy::Always,
+            SentinelRelease::V9_0 | SentinelRelease::V9_1_0 => AbortPolicy::InFailover,
         }
     }
 
@@ -72,8 +75,8 @@ impl Release {
     /// connection to the old primary (issue 4066, fixed by PR 4068).
     pub(super) const fn dies_without_old_primary(self) -> bool {
         match self {
-            Release::V8_0 | Release::V9_0 => false,
-            Release::V9_0_0 | Release::V9_1_0 => true,
+            SentinelRelease::V8_0 | SentinelRelease::V9_0 => false,
+            SentinelRelease::V9_0_0 | SentinelRelease::V9_1_0 => true,
         }
     }
 }
@@ -83,17 +86,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_servers_version_tells_its_sentinels_release() {
+    fn a_server_version_maps_to_a_sentinel_release() {
         for (version, release) in [
-            ("7.2.7", Release::V8_0),
-            ("8.1.8", Release::V8_0),
-            ("9.0.0", Release::V9_0_0),
-            ("9.0.5", Release::V9_0),
-            ("9.1.0", Release::V9_1_0),
-            ("9.1.2", Release::V9_0),
-            ("unstable", Release::V9_0),
+            ("7.2.7", SentinelRelease::V8_0),
+            ("8.1.8", SentinelRelease::V8_0),
+            ("9.0.0", SentinelRelease::V9_0_0),
+            ("9.0.5", SentinelRelease::V9_0),
+            ("9.1.0", SentinelRelease::V9_1_0),
+            ("9.1.2", SentinelRelease::V9_0),
+            ("unstable", SentinelRelease::V9_0),
         ] {
-            assert_eq!(Release::of_server(version), release, "{version}");
+            assert_eq!(SentinelRelease::of_server(version), release, "{version}");
         }
     }
 }

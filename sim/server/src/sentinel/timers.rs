@@ -5,7 +5,7 @@ use rebound_engine::Duration;
 
 /// A Sentinel's periods and timeouts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Timers {
+pub struct SentinelTimers {
     /// `sentinel_info_period`
     pub info_period: Duration,
     /// `sentinel_ping_period`
@@ -28,9 +28,9 @@ pub struct Timers {
     pub max_desync: Duration,
 }
 
-impl Default for Timers {
-    fn default() -> Timers {
-        Timers {
+impl Default for SentinelTimers {
+    fn default() -> SentinelTimers {
+        SentinelTimers {
             info_period: Duration::secs(10),
             ping_period: Duration::secs(1),
             ask_period: Duration::secs(1),

@@ -4,21 +4,21 @@
 ///
 /// The result is one line and is safe in XML and on a terminal. All text from a file or the command
 /// line passes through here before it is shown.
-pub fn plain(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
+pub fn escape(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
     for char in text.chars() {
-        if is_unseen(char) {
-            plain.extend(char.escape_debug());
+        if is_unprintable(char) {
+            escaped.extend(char.escape_debug());
         } else {
-            plain.push(char);
+            escaped.push(char);
         }
     }
-    plain
+    escaped
 }
 
 /// Returns whether `char` is a control character, a character that XML forbids, a line break, or a
 /// bidirectional override, which can disguise text.
-pub fn is_unseen(char: char) -> bool {
+pub fn is_unprintable(char: char) -> bool {
     char.is_control()
         || matches!(char, '\u{fffe}' | '\u{ffff}')
         || matches!(char, '\u{2028}' | '\u{2029}')
@@ -26,7 +26,7 @@ pub fn is_unseen(char: char) -> bool {
 }
 
 /// Truncates `text` to `most` characters, and appends an ellipsis if it was longer.
-pub fn cut(text: &str, most: usize) -> String {
+pub fn truncate(text: &str, most: usize) -> String {
     match text.char_indices().nth(most) {
         None => text.to_owned(),
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -38,17 +38,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_be_seen_is_written_out() {
-        assert_eq!(plain("a b/ä|<日本>"), "a b/ä|<日本>");
+    fn unprintable_characters_are_escaped() {
+        assert_eq!(escape("a b/ä|<日本>"), "a b/ä|<日本>");
         assert_eq!(
-            plain("a\nb\u{1b}[31m\u{1}\u{ffff}\u{202e}\u{85}"),
+            escape("a\nb\u{1b}[31m\u{1}\u{ffff}\u{202e}\u{85}"),
             "a\\nb\\u{1b}[31m\\u{1}\\u{ffff}\\u{202e}\\u{85}"
         );
     }
 
     #[test]
     fn long_text_is_cut_between_characters() {
-        assert_eq!(cut("äöü", 3), "äöü");
-        assert_eq!(cut("äöü", 2), "äö…");
+        assert_eq!(truncate("äöü", 3), "äöü");
+        assert_eq!(truncate("äöü", 2), "äö…");
     }
 }

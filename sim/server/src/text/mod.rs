@@ -4,6 +4,9 @@ mod escape;
 mod shell;
 mod suggest;
 
-pub use escape::{cut, is_unseen, plain};
+pub use escape::{escape, is_unprintable, truncate};
 pub use shell::{shell_path, shell_word};
 pub use suggest::{hint, nearest, no_such, quoted};
+
+#[doc(hidden)]
+pub use crate::compat::text::*;

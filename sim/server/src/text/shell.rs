@@ -1,6 +1,6 @@
 //! Quoting for POSIX shells.
 
-use super::is_unseen;
+use super::is_unprintable;
 
 /// Quotes `path` as one shell word that no command mistakes for an option.
 pub fn shell_path(path: &str) -> String {
@@ -16,7 +16,7 @@ pub fn shell_word(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_./-+=:@%,".contains(c);
     if !text.is_empty() && text.chars().all(plain) {
         text.to_owned()
-    } else if text.chars().any(is_unseen) {
+    } else if text.chars().any(is_unprintable) {
         // Consumers read the output line by line, so a line break in a name must be escaped.
         let escaped: String = text.chars().map(escaped).collect();
         format!("$'{escaped}'")
@@ -29,7 +29,7 @@ pub fn shell_word(text: &str) -> String {
 fn escaped(char: char) -> String {
     match char {
         '\\' | '\'' => format!("\\{char}"),
-        char if is_unseen(char) => {
+        char if is_unprintable(char) => {
             let mut bytes = [0; 4];
             let bytes = char.encode_utf8(&mut bytes).bytes();
             bytes.map(|byte| format!("\\{byte:03o}")).collect()

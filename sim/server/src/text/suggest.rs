@@ -17,15 +17,15 @@ pub fn quoted(text: &str) -> String {
 /// Returns the name with the smallest edit distance to `wanted`, if it is a plausible typo.
 pub fn nearest<'n>(wanted: &str, names: &[&'n str]) -> Option<&'n str> {
     let start: String = wanted.chars().take(LONGEST_TEXT).collect();
-    let wanted = plain(&start);
+    let wanted = normalize(&start);
     names
         .iter()
         .map(|name| {
-            let name_plain = plain(name);
-            let mut distance = strsim::damerau_levenshtein(&wanted, &name_plain);
+            let normalized = normalize(name);
+            let mut distance = strsim::damerau_levenshtein(&wanted, &normalized);
             // A prefix of three or more characters matches a name of any length.
             if wanted.len() >= 3
-                && (name_plain.starts_with(&wanted) || wanted.starts_with(&name_plain))
+                && (normalized.starts_with(&wanted) || wanted.starts_with(&normalized))
             {
                 distance = distance.min(1);
             }
@@ -37,7 +37,7 @@ pub fn nearest<'n>(wanted: &str, names: &[&'n str]) -> Option<&'n str> {
 }
 
 /// Folds case and treats `_` as `-`.
-fn plain(name: &str) -> String {
+fn normalize(name: &str) -> String {
     name.to_lowercase().replace('_', "-")
 }
 
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_name_is_one_that_could_be_meant() {
+    fn only_plausible_typos_get_a_suggestion() {
         let names = ["failover-in-progress", "waiting-for-sync", "no-failover"];
         assert_eq!(nearest("no_failover", &names), Some("no-failover"));
         assert_eq!(nearest("waiting", &names), Some("waiting-for-sync"));

@@ -15,7 +15,7 @@ pub struct NodeId(pub u16);
 hashed!(struct NodeId(number));
 
 /// The capacity of a book. It is small because `intern` does a linear search.
-const MOST: usize = 5_000;
+const CAPACITY: usize = 5_000;
 
 /// An entry of the [`AddressBook`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ impl AddressBook {
     pub fn intern(&mut self, host: &str, port: u16) -> Result<Addr, String> {
         let known =
             |entry: &AddressEntry| entry.port == port && entry.host.eq_ignore_ascii_case(host);
-        let place = self.entries.iter().position(known).unwrap_or_else(|| {
+        let index = self.entries.iter().position(known).unwrap_or_else(|| {
             self.entries.push(AddressEntry {
                 host: host.to_owned(),
                 port,
@@ -83,10 +83,10 @@ impl AddressBook {
             });
             self.entries.len() - 1
         });
-        if place < MOST {
-            Ok(Addr(place as u16))
+        if index < CAPACITY {
+            Ok(Addr(index as u16))
         } else {
-            Err(format!("more than {MOST} addresses"))
+            Err(format!("more than {CAPACITY} addresses"))
         }
     }
 

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::expires::Expires;
-use super::hash_slot::{NAMED_KEYS, SlotRange};
-use super::message::{Elements, WriteId};
-use super::replication::ReplOp;
+use crate::valkey::expires::Expires;
+use crate::valkey::hash_slot::NAMED_KEYS;
+use crate::valkey::{Elements, ReplOp, SlotRange, WriteId};
 use rebound_engine::memory;
 
 /// The value of a key.
@@ -47,7 +46,7 @@ impl ElementLog {
     }
 
     /// Stores the values of a reply.
-    pub fn keep(&mut self, values: impl Iterator<Item = Value>) -> Elements {
+    pub fn store(&mut self, values: impl Iterator<Item = Value>) -> Elements {
         let first = self.0.len();
         self.0.extend(values);
         Elements {
@@ -69,7 +68,7 @@ impl ElementLog {
 
 /// The keys and values of a server, with the set of writes that produced them.
 #[derive(Clone, Debug, Default, Hash)]
-pub struct Data {
+pub struct Dataset {
     values: Vec<Value>,
     /// The keys of real clients, whose numbers are sparse.
     named: BTreeMap<u32, Value>,
@@ -90,7 +89,7 @@ pub struct Data {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct WrongType;
 
-impl Data {
+impl Dataset {
     /// Removes all data and keeps the allocations.
     pub fn clear(&mut self) {
         self.values.clear();
@@ -127,7 +126,7 @@ impl Data {
     }
 
     /// Makes this a copy of `other`, reusing its allocations.
-    pub(crate) fn copy_from(&mut self, other: &Data) {
+    pub(crate) fn copy_from(&mut self, other: &Dataset) {
         self.values.clone_from(&other.values);
         self.named.clone_from(&other.named);
         self.lists.clone_from(&other.lists);
@@ -139,7 +138,7 @@ impl Data {
     }
 
     /// Starts tracking the key of each write.
-    pub(super) fn keep_writes_by_key(&mut self) {
+    pub(super) fn track_writes_by_key(&mut self) {
         self.by_key.get_or_insert_default();
     }
 
@@ -149,8 +148,8 @@ impl Data {
     }
 
     /// Copies the selected keys from `from`, with the writes that produced them.
-    pub(super) fn import(&mut self, from: &Data, is_one: impl Fn(u32) -> bool) {
-        for key in from.keys().filter(|key| is_one(*key)) {
+    pub(super) fn import(&mut self, from: &Dataset, is_selected: impl Fn(u32) -> bool) {
+        for key in from.keys().filter(|key| is_selected(*key)) {
             self.remove(key);
             let value = match from.get(key) {
                 Value::List(list) => {
@@ -165,23 +164,23 @@ impl Data {
                     value
                 }
             };
-            *self.slot(key) = value;
+            *self.value_mut(key) = value;
             if let Some(at) = from.expires.get(key) {
                 self.expires.set(key, at);
             }
         }
         let writes = from.by_key.iter().flatten();
-        for (key, write) in writes.filter(|(key, _)| is_one(*key)) {
+        for (key, write) in writes.filter(|(key, _)| is_selected(*key)) {
             self.mark(*write);
             self.by_key.get_or_insert_default().push((*key, *write));
         }
     }
 
     /// Returns the writes to the selected keys, as a bitmap.
-    pub(super) fn writes_on(&self, is_one: impl Fn(u32) -> bool) -> Vec<u64> {
+    pub(super) fn writes_on(&self, is_selected: impl Fn(u32) -> bool) -> Vec<u64> {
         let mut writes = vec![0; self.applied.len()];
         let all = self.by_key.iter().flatten();
-        for (_, write) in all.filter(|(key, _)| is_one(*key)) {
+        for (_, write) in all.filter(|(key, _)| is_selected(*key)) {
             writes[(write.0 / 64) as usize] |= 1 << (write.0 % 64);
         }
         writes
@@ -243,7 +242,7 @@ impl Data {
     }
 
     /// Returns the writes that this dataset has and `other` lacks, as a bitmap.
-    pub(super) fn without(&self, other: &Data) -> Vec<u64> {
+    pub(super) fn without(&self, other: &Dataset) -> Vec<u64> {
         let theirs = other.applied.iter().copied().chain(std::iter::repeat(0));
         let pairs = self.applied.iter().zip(theirs);
         pairs.map(|(own, theirs)| own & !theirs).collect()
@@ -273,15 +272,15 @@ impl Data {
     }
 
     #[inline(always)]
-    fn slot(&mut self, key: u32) -> &mut Value {
+    fn value_mut(&mut self, key: u32) -> &mut Value {
         if key as usize >= self.values.len() {
-            return self.slot_beyond(key);
+            return self.grow_for_key(key);
         }
         &mut self.values[key as usize]
     }
 
     #[cold]
-    fn slot_beyond(&mut self, key: u32) -> &mut Value {
+    fn grow_for_key(&mut self, key: u32) -> &mut Value {
         if key >= NAMED_KEYS {
             return self.named.entry(key).or_default();
         }
@@ -291,14 +290,14 @@ impl Data {
 
     /// Returns the list at `key`, creating it if the key is absent.
     fn list(&mut self, key: u32) -> Result<&mut Vec<WriteId>, WrongType> {
-        let list = match *self.slot(key) {
+        let list = match *self.value_mut(key) {
             Value::List(list) => list,
             Value::Absent => {
                 let list = self.free_lists.pop().unwrap_or_else(|| {
                     self.lists.push(Vec::new());
                     (self.lists.len() - 1) as u32
                 });
-                *self.slot(key) = Value::List(list);
+                *self.value_mut(key) = Value::List(list);
                 list
             }
             Value::Text(_) | Value::Number(_) | Value::Stream(_) => return Err(WrongType),
@@ -319,15 +318,15 @@ impl Data {
     /// Fails without a change if the key holds another type of value.
     #[inline]
     pub fn apply(&mut self, op: ReplOp) -> Result<Execution, WrongType> {
-        let execution = self.carry_out(op)?;
+        let execution = self.apply_to_keys(op)?;
         if self.by_key.is_some() {
-            self.note_key(op);
+            self.track_write_key(op);
         }
         Ok(execution)
     }
 
     #[cold]
-    fn note_key(&mut self, op: ReplOp) {
+    fn track_write_key(&mut self, op: ReplOp) {
         match (op, op.key(), op.write(), &mut self.by_key) {
             // A DEL without a client's write: the slot has moved to another shard.
             (ReplOp::Del(key, WriteId::NONE), ..) => self.forget_writes(key),
@@ -339,16 +338,16 @@ impl Data {
     }
 
     #[inline]
-    fn carry_out(&mut self, op: ReplOp) -> Result<Execution, WrongType> {
+    fn apply_to_keys(&mut self, op: ReplOp) -> Result<Execution, WrongType> {
         match op {
             ReplOp::Set(key, write) => {
-                let old = std::mem::replace(self.slot(key), Value::Text(write));
+                let old = std::mem::replace(self.value_mut(key), Value::Text(write));
                 self.drop_list(old);
                 self.expires.remove(key);
                 Ok(self.execution(write, old != Value::Text(write)))
             }
             ReplOp::Incr(key, write) => {
-                let value = self.slot(key);
+                let value = self.value_mut(key);
                 *value = match *value {
                     Value::Absent => Value::Number(1),
                     Value::Number(n) => Value::Number(n.wrapping_add(1)),
@@ -372,7 +371,7 @@ impl Data {
                 if let Value::List(list) = self.get(key) {
                     self.lists[list as usize].pop();
                     if self.lists[list as usize].is_empty() {
-                        *self.slot(key) = Value::Absent;
+                        *self.value_mut(key) = Value::Absent;
                         self.free_lists.push(list);
                         self.expires.remove(key);
                     }
@@ -384,7 +383,7 @@ impl Data {
                 Ok(self.execution(write, true))
             }
             ReplOp::XAdd(key, write) => {
-                let value = self.slot(key);
+                let value = self.value_mut(key);
                 *value = match *value {
                     Value::Absent => Value::Stream(1),
                     Value::Stream(entries) => Value::Stream(entries.saturating_add(1)),
@@ -431,7 +430,7 @@ impl Data {
     }
 
     fn remove(&mut self, key: u32) {
-        let old = std::mem::take(self.slot(key));
+        let old = std::mem::take(self.value_mut(key));
         self.drop_list(old);
         self.expires.remove(key);
     }
@@ -442,8 +441,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn writes_are_found_again_and_repetitions_seen() {
-        let mut data = Data::default();
+    fn applied_and_duplicate_writes_are_detected() {
+        let mut data = Dataset::default();
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(70))),
             Ok(Execution::First)
@@ -467,8 +466,8 @@ mod tests {
     }
 
     #[test]
-    fn lists_come_and_go() {
-        let mut data = Data::default();
+    fn a_list_exists_only_while_it_has_elements() {
+        let mut data = Dataset::default();
         for write in 0..3 {
             assert_eq!(
                 data.apply(ReplOp::LPush(1, WriteId(write))),
@@ -490,8 +489,8 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_of_a_list_are_kept_apart() {
-        let mut data = Data::default();
+    fn lpush_and_rpush_use_opposite_ends() {
+        let mut data = Dataset::default();
         for (end, write) in [(ReplOp::LPush as fn(_, _) -> _, 1), (ReplOp::RPush, 2)] {
             data.apply(end(1, WriteId(write))).expect("a list");
         }
@@ -504,7 +503,7 @@ mod tests {
 
     #[test]
     fn a_key_expires_at_its_time_and_a_new_value_does_not() {
-        let mut data = Data::default();
+        let mut data = Dataset::default();
         data.apply(ReplOp::ExpireAt(4, 10)).expect("no key");
         assert_eq!(data.first_expired(10), None, "there is no such key");
         data.apply(ReplOp::Set(4, WriteId(1))).expect("a key");
@@ -523,10 +522,10 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_a_copy() {
-        let mut data = Data::default();
+    fn copy_from_replaces_all_data() {
+        let mut data = Dataset::default();
         data.apply(ReplOp::Incr(2, WriteId(1))).expect("a counter");
-        let mut copy = Data::default();
+        let mut copy = Dataset::default();
         copy.apply(ReplOp::LPush(9, WriteId(5))).expect("a list");
         copy.copy_from(&data);
         assert_eq!(

@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn epochs_grow_and_stay_at_the_top() {
+    fn epochs_increase_and_saturate() {
         assert!(Epoch::FIRST.next() > Epoch::FIRST);
         let mut epoch = Epoch::FIRST;
         for _ in 0..70_000 {

@@ -16,19 +16,20 @@ pub(super) struct LoadTime;
 /// Data, and how fast they are read.
 #[derive(Deserialize, JsonSchema)]
 #[serde(
+    rename = "Amount",
     deny_unknown_fields,
     expecting = "an object with \"size\" and \"rate\""
 )]
-struct Amount {
+struct SizeAndRate {
     /// Bytes.
     size: u64,
     /// Bytes a second.
     rate: u64,
 }
 
-impl Amount {
+impl SizeAndRate {
     /// Returns the size divided by the rate, rounded up, or `None` if the rate is zero.
-    fn takes(&self) -> Option<Duration> {
+    fn duration(&self) -> Option<Duration> {
         const SECOND: u128 = 1_000_000_000;
         if self.rate == 0 {
             return None;
@@ -44,8 +45,8 @@ impl Amount {
 /// # Errors
 /// Fails for any other form, and for a rate of zero.
 pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Error> {
-    struct Reader;
-    impl<'de> Visitor<'de> for Reader {
+    struct LoadTimeVisitor;
+    impl<'de> Visitor<'de> for LoadTimeVisitor {
         type Value = Duration;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -57,12 +58,12 @@ pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Er
         }
 
         fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Duration, A::Error> {
-            let amount = Amount::deserialize(MapAccessDeserializer::new(map))?;
-            let takes = amount.takes();
-            takes.ok_or_else(|| de::Error::custom("rate 0: expected at least one byte a second"))
+            let amount = SizeAndRate::deserialize(MapAccessDeserializer::new(map))?;
+            let duration = amount.duration();
+            duration.ok_or_else(|| de::Error::custom("rate 0: expected at least one byte a second"))
         }
     }
-    from.deserialize_any(Reader)
+    from.deserialize_any(LoadTimeVisitor)
 }
 
 impl JsonSchema for LoadTime {
@@ -73,7 +74,7 @@ impl JsonSchema for LoadTime {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "description": "How long data take: a duration, or their size and the rate at which they are read.",
-            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<Amount>()]
+            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<SizeAndRate>()]
         })
     }
 }
@@ -83,12 +84,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_amount_takes_its_size_by_its_rate() {
-        let takes = |size, rate| Amount { size, rate }.takes();
-        assert_eq!(takes(12_000_000_000, 200_000_000), Some(Duration::secs(60)));
-        assert_eq!(takes(0, 1), Some(Duration::ZERO));
-        assert_eq!(takes(1, 3), Some(Duration(333_333_334)));
-        assert_eq!(takes(u64::MAX, 1), Some(Duration(u64::MAX)));
-        assert_eq!(takes(1, 0), None);
+    fn the_load_time_is_size_divided_by_rate() {
+        let duration = |size, rate| SizeAndRate { size, rate }.duration();
+        assert_eq!(
+            duration(12_000_000_000, 200_000_000),
+            Some(Duration::secs(60))
+        );
+        assert_eq!(duration(0, 1), Some(Duration::ZERO));
+        assert_eq!(duration(1, 3), Some(Duration(333_333_334)));
+        assert_eq!(duration(u64::MAX, 1), Some(Duration(u64::MAX)));
+        assert_eq!(duration(1, 0), None);
     }
 }

@@ -1,13 +1,12 @@
 //! The pause table: the paused actions and end time for each purpose (8.0.1, networking.c:4484–4600
 //! and server.h:585).
 
-use super::command::PauseKind;
-use super::redis_rules::RedisRules;
+use crate::valkey::{PauseKind, RedisRules};
 use rebound_engine::{Duration, Time};
 
 /// The reason for a pause.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum PausePurpose {
     /// `CLIENT PAUSE`.
     ByClientCommand,
     /// A failover (`PAUSE_DURING_FAILOVER`).
@@ -21,23 +20,23 @@ pub(crate) enum Purpose {
 /// A set of paused actions. The values of the two client bits matter, because
 /// [`PauseTable::update`] compares them numerically.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Actions(u8);
+pub(crate) struct PausedActions(u8);
 
-impl Actions {
+impl PausedActions {
     const CLIENT_WRITE: u8 = 1;
     const CLIENT_ALL: u8 = 2;
     const REPLICA: u8 = 4;
     /// `PAUSE_ACTIONS_CLIENT_WRITE_SET`: writes, and traffic to replicas. Valkey also pauses expiry
     /// and eviction, which have no bit here.
-    pub(crate) const WRITE_SET: Actions = Actions(Self::CLIENT_WRITE | Self::REPLICA);
+    pub(crate) const WRITE_SET: PausedActions = PausedActions(Self::CLIENT_WRITE | Self::REPLICA);
     /// `PAUSE_ACTIONS_CLIENT_ALL_SET`: every command, and traffic to replicas.
-    pub(crate) const ALL_SET: Actions = Actions(Self::CLIENT_ALL | Self::REPLICA);
+    pub(crate) const ALL_SET: PausedActions = PausedActions(Self::CLIENT_ALL | Self::REPLICA);
 
     /// Returns the actions that `CLIENT PAUSE` pauses.
-    pub(crate) const fn of(kind: PauseKind) -> Actions {
+    pub(crate) const fn of(kind: PauseKind) -> PausedActions {
         match kind {
-            PauseKind::Write => Actions::WRITE_SET,
-            PauseKind::All => Actions::ALL_SET,
+            PauseKind::Write => PausedActions::WRITE_SET,
+            PauseKind::All => PausedActions::ALL_SET,
         }
     }
 
@@ -50,7 +49,7 @@ impl Actions {
 #[derive(Copy, Clone, Debug, Default, Hash)]
 struct Pause {
     end: Time,
-    actions: Actions,
+    actions: PausedActions,
 }
 
 /// A server's pauses (`client_pause_per_purpose` and `paused_actions`).
@@ -58,14 +57,14 @@ struct Pause {
 pub(crate) struct PauseTable {
     purposes: [Pause; 4],
     /// The union of all purposes, as of the last update.
-    current: Actions,
+    current: PausedActions,
     /// One pause serves all purposes (`client_pause_type` and `client_pause_end_time`, 6.2).
     shared: bool,
 }
 
 /// The effect of a pause update on postponed clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Release {
+pub enum PauseEffect {
     /// They stay postponed.
     Keep,
     /// All of them run again.
@@ -81,7 +80,7 @@ impl PauseTable {
         }
     }
 
-    fn place(&self, purpose: Purpose) -> usize {
+    fn index_of(&self, purpose: PausePurpose) -> usize {
         if self.shared { 0 } else { purpose as usize }
     }
 
@@ -90,13 +89,13 @@ impl PauseTable {
     pub(crate) fn pause(
         &mut self,
         now: Time,
-        purpose: Purpose,
+        purpose: PausePurpose,
         end: Time,
-        actions: Actions,
-    ) -> Release {
-        let place = self.place(purpose);
-        let pause = &mut self.purposes[place];
-        let stays = self.shared && pause.actions.0 & Actions::CLIENT_ALL != 0;
+        actions: PausedActions,
+    ) -> PauseEffect {
+        let index = self.index_of(purpose);
+        let pause = &mut self.purposes[index];
+        let stays = self.shared && pause.actions.0 & PausedActions::CLIENT_ALL != 0;
         if !stays {
             pause.actions = actions;
         }
@@ -108,30 +107,30 @@ impl PauseTable {
     pub(crate) fn pause_by_client(
         &mut self,
         now: Time,
-        lasts: Duration,
-        actions: Actions,
-    ) -> Release {
-        let running = self.purposes[Purpose::ByClientCommand as usize].actions;
-        let actions = if running.0 & Actions::CLIENT_ALL != 0 {
-            Actions::ALL_SET
+        duration: Duration,
+        actions: PausedActions,
+    ) -> PauseEffect {
+        let running = self.purposes[PausePurpose::ByClientCommand as usize].actions;
+        let actions = if running.0 & PausedActions::CLIENT_ALL != 0 {
+            PausedActions::ALL_SET
         } else {
             actions
         };
-        self.pause(now, Purpose::ByClientCommand, now + lasts, actions)
+        self.pause(now, PausePurpose::ByClientCommand, now + duration, actions)
     }
 
     /// `unpauseActions` (8.0.1, networking.c:4568). In 6.2, `unpauseClients` ends the pause
     /// regardless of its purpose, so `CLIENT UNPAUSE` ends a failover's pause.
-    pub(crate) fn unpause(&mut self, now: Time, purpose: Purpose) -> Release {
-        let place = self.place(purpose);
-        self.purposes[place] = Pause::default();
+    pub(crate) fn unpause(&mut self, now: Time, purpose: PausePurpose) -> PauseEffect {
+        let index = self.index_of(purpose);
+        self.purposes[index] = Pause::default();
         self.update(now)
     }
 
     /// `updatePausedActions` (8.0.1, networking.c:4484) recomputes the union of all purposes. It
     /// releases postponed clients only if the client bits have decreased *numerically*, so the end
     /// of a failover releases none while a `CLIENT PAUSE … WRITE` is active.
-    pub(crate) fn update(&mut self, now: Time) -> Release {
+    pub(crate) fn update(&mut self, now: Time) -> PauseEffect {
         let before = self.current;
         let mut union = 0;
         for pause in &mut self.purposes {
@@ -142,17 +141,17 @@ impl PauseTable {
                 *pause = Pause::default();
             }
         }
-        self.current = Actions(union);
+        self.current = PausedActions(union);
         if self.current.of_clients() < before.of_clients() {
-            Release::Postponed
+            PauseEffect::Postponed
         } else {
-            Release::Keep
+            PauseEffect::Keep
         }
     }
 
     /// `getPausedActionsWithPurpose`: returns whether a pause for `purpose` is active.
-    pub(crate) fn is_for(&self, now: Time, purpose: Purpose) -> bool {
-        self.purposes[self.place(purpose)].end > now
+    pub(crate) fn is_for(&self, now: Time, purpose: PausePurpose) -> bool {
+        self.purposes[self.index_of(purpose)].end > now
     }
 
     #[inline]
@@ -163,19 +162,19 @@ impl PauseTable {
     /// Returns whether every command is paused.
     #[inline]
     pub fn all(&self) -> bool {
-        self.current.0 & Actions::CLIENT_ALL != 0
+        self.current.0 & PausedActions::CLIENT_ALL != 0
     }
 
     /// Returns whether commands that may replicate are paused.
     #[inline]
     pub fn writes(&self) -> bool {
-        self.current.0 & Actions::CLIENT_WRITE != 0
+        self.current.0 & PausedActions::CLIENT_WRITE != 0
     }
 
     /// Returns whether traffic to replicas (GETACK) is paused.
     #[inline]
     pub fn replicas(&self) -> bool {
-        self.current.0 & Actions::REPLICA != 0
+        self.current.0 & PausedActions::REPLICA != 0
     }
 }
 
@@ -188,15 +187,21 @@ mod tests {
     #[test]
     fn the_end_of_a_failover_under_a_foreign_write_pause_releases_nobody() {
         let mut table = PauseTable::default();
-        table.pause_by_client(NOW, Duration::secs(4), Actions::WRITE_SET);
+        table.pause_by_client(NOW, Duration::secs(4), PausedActions::WRITE_SET);
         table.pause(
             NOW,
-            Purpose::DuringFailover,
+            PausePurpose::DuringFailover,
             Time::NEVER,
-            Actions::WRITE_SET,
+            PausedActions::WRITE_SET,
         );
-        assert_eq!(table.unpause(NOW, Purpose::DuringFailover), Release::Keep);
-        assert_eq!(table.update(NOW + Duration::secs(4)), Release::Postponed);
+        assert_eq!(
+            table.unpause(NOW, PausePurpose::DuringFailover),
+            PauseEffect::Keep
+        );
+        assert_eq!(
+            table.update(NOW + Duration::secs(4)),
+            PauseEffect::Postponed
+        );
     }
 
     #[test]
@@ -204,56 +209,62 @@ mod tests {
         let mut table = PauseTable::default();
         table.pause(
             NOW,
-            Purpose::DuringFailover,
+            PausePurpose::DuringFailover,
             Time::NEVER,
-            Actions::WRITE_SET,
+            PausedActions::WRITE_SET,
         );
-        table.pause_by_client(NOW, Duration::millis(500), Actions::ALL_SET);
+        table.pause_by_client(NOW, Duration::millis(500), PausedActions::ALL_SET);
         assert!(table.all() && table.writes());
         assert_eq!(
             table.update(NOW + Duration::millis(500)),
-            Release::Postponed
+            PauseEffect::Postponed
         );
         assert!(!table.all() && table.writes());
-        assert_eq!(table.unpause(NOW, Purpose::ByClientCommand), Release::Keep);
+        assert_eq!(
+            table.unpause(NOW, PausePurpose::ByClientCommand),
+            PauseEffect::Keep
+        );
     }
 
     /// In 6.2, `CLIENT PAUSE` and a failover share one pause.
     #[test]
-    fn one_pause_for_all_is_lifted_for_all() {
+    fn a_shared_pause_is_lifted_for_all_purposes() {
         let shared = || PauseTable::of(&RedisRules::V6_2);
         let failover = |table: &mut PauseTable| {
-            let purpose = Purpose::DuringFailover;
-            table.pause(NOW, purpose, Time::NEVER, Actions::WRITE_SET)
+            let purpose = PausePurpose::DuringFailover;
+            table.pause(NOW, purpose, Time::NEVER, PausedActions::WRITE_SET)
         };
         let mut table = shared();
         failover(&mut table);
-        let released = table.unpause(NOW, Purpose::ByClientCommand);
-        assert_eq!(released, Release::Postponed);
+        let released = table.unpause(NOW, PausePurpose::ByClientCommand);
+        assert_eq!(released, PauseEffect::Postponed);
         assert!(table.is_empty());
         // A short pause of all commands lasts as long as the failover.
         table = shared();
-        table.pause_by_client(NOW, Duration::millis(500), Actions::ALL_SET);
+        table.pause_by_client(NOW, Duration::millis(500), PausedActions::ALL_SET);
         failover(&mut table);
-        assert_eq!(table.update(NOW + Duration::secs(60)), Release::Keep);
+        assert_eq!(table.update(NOW + Duration::secs(60)), PauseEffect::Keep);
         assert!(table.all());
-        let released = table.unpause(NOW, Purpose::DuringFailover);
-        assert_eq!(released, Release::Postponed);
+        let released = table.unpause(NOW, PausePurpose::DuringFailover);
+        assert_eq!(released, PauseEffect::Postponed);
         // An expired pause does not make a later one stricter.
-        table.pause_by_client(NOW, Duration::millis(500), Actions::ALL_SET);
+        table.pause_by_client(NOW, Duration::millis(500), PausedActions::ALL_SET);
         let later = NOW + Duration::secs(1);
-        assert_eq!(table.update(later), Release::Postponed);
-        table.pause_by_client(later, Duration::secs(1), Actions::WRITE_SET);
+        assert_eq!(table.update(later), PauseEffect::Postponed);
+        table.pause_by_client(later, Duration::secs(1), PausedActions::WRITE_SET);
         assert!(table.writes() && !table.all());
     }
 
     #[test]
     fn a_pause_of_writes_does_not_weaken_a_pause_of_everything() {
         let mut table = PauseTable::default();
-        table.pause_by_client(NOW, Duration::secs(2), Actions::ALL_SET);
-        table.pause_by_client(NOW, Duration::secs(1), Actions::WRITE_SET);
+        table.pause_by_client(NOW, Duration::secs(2), PausedActions::ALL_SET);
+        table.pause_by_client(NOW, Duration::secs(1), PausedActions::WRITE_SET);
         assert!(table.all());
-        assert_eq!(table.update(NOW + Duration::millis(1_500)), Release::Keep);
+        assert_eq!(
+            table.update(NOW + Duration::millis(1_500)),
+            PauseEffect::Keep
+        );
         assert!(table.all());
     }
 }

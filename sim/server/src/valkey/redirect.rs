@@ -2,10 +2,7 @@
 
 use std::fmt;
 
-use super::address::Addr;
-use super::epoch::Epoch;
-use super::hash_slot::HashSlot;
-use super::message::Belief;
+use crate::valkey::{Addr, Belief, Epoch, HashSlot};
 use rebound_engine::hashed;
 
 /// The kind of redirect error.
@@ -80,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kind_reads_as_the_reply_begins() {
+    fn a_kind_displays_as_the_start_of_its_reply() {
         let slot = HashSlot(7000);
         for (kind, text, names) in [
             (RedirectKind::Redirect, "REDIRECT", None),

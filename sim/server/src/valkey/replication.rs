@@ -3,10 +3,8 @@
 use std::fmt;
 use std::num::NonZeroU32;
 
-use super::address::{Addr, NodeId};
-use super::hash_slot::SlotRange;
-use super::message::WriteId;
-use crate::sentinel::HelloId;
+use crate::valkey::sentinel_messages::HelloId;
+use crate::valkey::{Addr, NodeId, SlotRange, WriteId};
 use rebound_engine::{Hashed, HashedBytes, HashedDraw, hashed};
 
 /// A replication ID. Real ones are 40 random hex digits. These are numbered per node, which makes
@@ -21,7 +19,7 @@ impl Hashed for ReplId {
     }
 
     fn any(draw: HashedDraw<'_>) -> ReplId {
-        ReplId::made(NodeId(draw(3) as u16), draw(3) as u32)
+        ReplId::new(NodeId(draw(3) as u16), draw(3) as u32)
     }
 }
 
@@ -33,7 +31,7 @@ impl Default for ReplId {
 
 impl ReplId {
     /// Returns the `number`th ID that `node` generates. A node starts with number zero.
-    pub fn made(node: NodeId, number: u32) -> ReplId {
+    pub fn new(node: NodeId, number: u32) -> ReplId {
         assert!(
             number < 1 << 20 && node.0 < 0xfff,
             "replication ids run out"

@@ -1,7 +1,6 @@
 //! Modelled Lua scripts and functions. Their declared flags decide which gates stop them.
 
-use super::command_table::CommandKind;
-use super::message::WriteId;
+use crate::valkey::{CommandKind, WriteId};
 use rebound_engine::hashed;
 
 /// A script or function that gets or sets the key that it is given.

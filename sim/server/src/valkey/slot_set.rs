@@ -1,6 +1,6 @@
 //! Bitmaps of hash slots, as the cluster bus carries them.
 
-use super::hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
+use crate::valkey::{HASH_SLOTS, HashSlot, SlotRange};
 
 const WORDS: usize = HASH_SLOTS as usize / 64;
 
@@ -53,15 +53,15 @@ impl SlotSet {
 
     /// Returns the last slot of the run that starts at `slot` and is wholly inside or wholly
     /// outside the set.
-    pub(super) fn last_alike(&self, slot: HashSlot) -> HashSlot {
-        let alike = if self.contains(slot) { u64::MAX } else { 0 };
+    pub(super) fn end_of_run(&self, slot: HashSlot) -> HashSlot {
+        let fill = if self.contains(slot) { u64::MAX } else { 0 };
         let first = usize::from(slot.0 / 64);
-        let mut others = (self.0[first] ^ alike) & u64::MAX << (slot.0 % 64);
+        let mut others = (self.0[first] ^ fill) & u64::MAX << (slot.0 % 64);
         for index in first..WORDS {
             if others != 0 {
                 return HashSlot(index as u16 * 64 + others.trailing_zeros() as u16 - 1);
             }
-            others = self.0.get(index + 1).map_or(0, |word| word ^ alike);
+            others = self.0.get(index + 1).map_or(0, |word| word ^ fill);
         }
         HashSlot(HASH_SLOTS - 1)
     }
@@ -79,7 +79,7 @@ impl SlotSet {
         let mut next = Some(HashSlot(0));
         let rows = std::iter::from_fn(move || {
             let first = next?;
-            let last = self.last_alike(first);
+            let last = self.end_of_run(first);
             next = (last.0 + 1 < HASH_SLOTS).then_some(HashSlot(last.0 + 1));
             Some(SlotRange { first, last })
         });
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_put_in_is_listed_in_order() {
+    fn inserted_slots_are_listed_in_order() {
         let range = |first, last| SlotRange {
             first: HashSlot(first),
             last: HashSlot(last),

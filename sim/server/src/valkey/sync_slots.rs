@@ -3,9 +3,7 @@
 //!
 //! Both ends send commands, on a connection that the source opens.
 
-use super::address::NodeId;
-use super::hash_slot::SlotRange;
-use super::replication::{ReplOp, SnapshotId};
+use crate::valkey::{NodeId, ReplOp, SlotRange, SnapshotId};
 use rebound_engine::hashed;
 
 /// A `CLUSTER SYNCSLOTS` subcommand.
@@ -116,7 +114,7 @@ hashed!(
 
 impl MigrationFailure {
     /// Returns the reason as a clause for reports.
-    pub fn in_words(self) -> &'static str {
+    pub fn describe(self) -> &'static str {
         match self {
             MigrationFailure::Refused => "the target refuses",
             MigrationFailure::Disconnected => "the connection is lost",

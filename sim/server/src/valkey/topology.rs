@@ -1,8 +1,6 @@
 //! Replies to `CLUSTER SLOTS`. They do not fit into a message, so the driver stores them by ID.
 
-use super::address::Addr;
-use super::hash_slot::HashSlot;
-use super::message::TopologyId;
+use crate::valkey::{Addr, HashSlot, TopologyId};
 use rebound_engine::memory;
 
 /// A range of slots and the nodes that serve it, in a `CLUSTER SLOTS` reply.
@@ -21,29 +19,29 @@ pub struct TopologyRange {
 /// The interned `CLUSTER SLOTS` replies of a run. Equal replies have the same [`TopologyId`].
 #[derive(Debug, Default)]
 pub struct Topologies {
-    kept: Vec<Vec<TopologyRange>>,
+    replies: Vec<Vec<TopologyRange>>,
 }
 
 impl Topologies {
     /// Removes all replies.
     pub fn clear(&mut self) {
-        self.kept.clear();
+        self.replies.clear();
     }
 
     /// Interns a reply whose ranges are in slot order.
-    pub fn keep(&mut self, ranges: Vec<TopologyRange>) -> TopologyId {
+    pub fn intern(&mut self, ranges: Vec<TopologyRange>) -> TopologyId {
         // Clients refresh after a change, so the newest entry is the likeliest match.
-        let known = self.kept.iter().rposition(|kept| *kept == ranges);
+        let known = self.replies.iter().rposition(|known| *known == ranges);
         let index = known.unwrap_or_else(|| {
-            self.kept.push(ranges);
-            self.kept.len() - 1
+            self.replies.push(ranges);
+            self.replies.len() - 1
         });
         TopologyId(index as u32)
     }
 
     /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
-        let ranges = self.kept.iter().map(|kept| kept.len());
+        let ranges = self.replies.iter().map(Vec::len);
         ranges.map(memory::of_list::<TopologyRange>).sum()
     }
 
@@ -52,7 +50,7 @@ impl Topologies {
     /// # Panics
     /// Panics if `id` is not from this run.
     pub fn get(&self, id: TopologyId) -> &[TopologyRange] {
-        &self.kept[id.0 as usize]
+        &self.replies[id.0 as usize]
     }
 }
 
@@ -70,12 +68,12 @@ mod tests {
     }
 
     #[test]
-    fn equal_answers_have_one_number() {
+    fn equal_replies_have_the_same_id() {
         let mut topologies = Topologies::default();
-        let first = topologies.keep(vec![range(1)]);
-        let second = topologies.keep(vec![range(2)]);
+        let first = topologies.intern(vec![range(1)]);
+        let second = topologies.intern(vec![range(2)]);
         assert_ne!(first, second);
-        assert_eq!(topologies.keep(vec![range(1)]), first);
+        assert_eq!(topologies.intern(vec![range(1)]), first);
         assert_eq!(topologies.get(second), [range(2)]);
     }
 }

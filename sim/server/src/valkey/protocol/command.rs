@@ -5,7 +5,7 @@ use rebound_engine::hashed;
 use super::config::Setting;
 use super::error::ErrorKind;
 use super::message::WriteId;
-use crate::sentinel::{HelloId, Query};
+use crate::valkey::sentinel_messages::{HelloId, SentinelQuery};
 use crate::valkey::{Addr, Epoch, HashSlot, NodeId, Offset, ReplId, Script, SlotRange, SyncSlots};
 
 /// A command with its arguments.
@@ -183,7 +183,7 @@ pub enum Command {
     /// `PUBLISH __sentinel__:hello …`, from a Sentinel.
     Hello(HelloId),
     /// `SENTINEL …`, to a Sentinel.
-    Sentinel(Query),
+    Sentinel(SentinelQuery),
     /// An external client's command, whose arguments a [`Module`](crate::valkey::Module) stores and
     /// executes.
     Module(CommandKind, CallId),

@@ -5,9 +5,9 @@ use std::fmt;
 
 use super::command::{CallId, Command};
 use super::error::ErrorKind;
-use crate::sentinel::Answer;
+use crate::valkey::sentinel_messages::SentinelReply;
 use crate::valkey::{
-    Addr, Epoch, MessageId, Offset, ParticularsId, Redirect, ReplId, SnapshotId, StreamEntry,
+    Addr, Epoch, InfoFieldsId, MessageId, Offset, Redirect, ReplId, SnapshotId, StreamEntry,
 };
 use rebound_engine::hashed;
 
@@ -271,7 +271,7 @@ pub enum Reply {
         /// never was.
         link_down_seconds: i16,
         /// The fields of `INFO` that seldom change.
-        particulars: ParticularsId,
+        particulars: InfoFieldsId,
     },
     /// `+CONTINUE replid`, with the remedy `epoch-redirect` also the primary's epoch.
     Continue {
@@ -307,7 +307,7 @@ pub enum Reply {
     /// `+DUALCHANNELSYNC`: a full resync over a second connection.
     DualChannelSync,
     /// A Sentinel's reply or event.
-    Sentinel(Answer),
+    Sentinel(SentinelReply),
     /// The reply to an external client's request, which a [`Module`](crate::valkey::Module) stores.
     Module(CallId),
 }
@@ -325,7 +325,7 @@ hashed!(enum Reply {
     Published(message),
     Error(error),
     Redirect(redirect),
-    Info { belief, offset, primary; not link_down_seconds = 0, not particulars = ParticularsId::default() },
+    Info { belief, offset, primary; not link_down_seconds = 0, not particulars = InfoFieldsId::default() },
     Continue { replid, epoch },
     FullResync { replid, offset, epoch },
     NewLine,

@@ -3,15 +3,11 @@
 
 use super::client::Blocked;
 use super::execute::deadline;
-use super::{ConnSlot, Server, Turn};
-use crate::valkey::address::Addr;
-use crate::valkey::behaviour::{BlockedClients, Wording};
-use crate::valkey::command_table::{CommandKind, Flags};
-use crate::valkey::data::{Execution, Value};
-use crate::valkey::defect::Defect;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{Reply, Tag, WriteId};
-use crate::valkey::replication::ReplOp;
+use super::{ConnSlot, Effect, Server, Turn};
+use crate::valkey::{
+    Addr, BlockedClients, CommandKind, Defect, ErrorKind, ErrorWording, Execution, Flags,
+    PostponedUnblock, ReplOp, Reply, Tag, UnblockReason, Value, WriteId,
+};
 
 /// A role change that may unblock clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -28,13 +24,13 @@ pub(super) enum RoleChange {
 
 /// The treatment of a blocked client after a role change.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Fate {
+enum UnblockAction {
     /// It stays blocked.
     Stay,
     /// `-REDIRECT` to the node's primary.
     Redirect(Addr),
     /// `-UNBLOCKED`, and its connection is closed.
-    ThrowOut,
+    Disconnect,
 }
 
 impl Server {
@@ -59,7 +55,7 @@ impl Server {
                 client.blocked = Blocked::No;
                 self.process_command(slot, request, turn);
             }
-            self.read_on(slot, turn);
+            self.process_pending_input(slot, turn);
         }
     }
 
@@ -67,15 +63,15 @@ impl Server {
     pub(super) fn unblock(&mut self, slot: ConnSlot, tag: Tag, reply: Reply, turn: &mut Turn<'_>) {
         self.stop_waiting(slot);
         self.reply(slot, tag, reply, turn);
-        let place = self.unblocked.join(slot);
-        self.clients[slot.0 as usize].place = place;
+        let ticket = self.unblocked.push(slot);
+        self.clients[slot.0 as usize].ticket = ticket;
     }
 
     /// Blocks a client behind those that are already waiting.
     pub(super) fn block(&mut self, slot: ConnSlot, blocked: Blocked) {
         let client = &mut self.clients[slot.0 as usize];
         client.blocked = blocked;
-        client.place = self.blocked.join(slot, blocked);
+        client.ticket = self.blocked.push(slot, blocked);
     }
 
     /// Blocks a client in `BLPOP` on an empty list.
@@ -83,7 +79,8 @@ impl Server {
         &mut self,
         slot: ConnSlot,
         tag: Tag,
-        (key, write): (u32, WriteId),
+        key: u32,
+        write: WriteId,
         timeout_ms: u32,
         turn: &Turn<'_>,
     ) {
@@ -162,8 +159,10 @@ impl Server {
     ) -> Option<Reply> {
         if self.primary.is_some() {
             return Some(Reply::Error(match turn.behaviour.wording {
-                Wording::V6_2 | Wording::V7_2 => ErrorKind::WaitOnReplicaSinceRedis4,
-                Wording::V8 | Wording::V9_0 | Wording::V9_1 => ErrorKind::WaitOnReplica,
+                ErrorWording::V6_2 | ErrorWording::V7_2 => ErrorKind::WaitOnReplicaSinceRedis4,
+                ErrorWording::V8 | ErrorWording::V9_0 | ErrorWording::V9_1 => {
+                    ErrorKind::WaitOnReplica
+                }
             }));
         }
         let client = &self.clients[slot.0 as usize];
@@ -181,7 +180,7 @@ impl Server {
             until,
         };
         self.block(slot, blocked);
-        self.getack_wanted = true;
+        self.getack_pending = true;
         None
     }
 
@@ -219,7 +218,7 @@ impl Server {
     /// `disconnectOrRedirectAllBlockedClients` in 9.x. Postponed clients are not in `blocked`.
     /// Pipelined input is dropped if the connection closes, and processed otherwise.
     fn disconnect_or_redirect_all_blocked_clients(&mut self, turn: &mut Turn<'_>) {
-        for slot in self.blocked.backward() {
+        for slot in self.blocked.newest_first() {
             let client = &self.clients[slot.0 as usize];
             let (tag, kind) = match client.blocked {
                 Blocked::List { tag, .. } => (tag, CommandKind::BlPop),
@@ -234,13 +233,13 @@ impl Server {
                 self.redirect_blocked_client_if_needed(slot, turn);
                 continue;
             }
-            match self.fate(slot, kind, turn) {
-                Fate::Stay => {}
-                Fate::Redirect(to) => {
+            match self.unblock_action(slot, kind, turn) {
+                UnblockAction::Stay => {}
+                UnblockAction::Redirect(to) => {
                     let redirect = self.redirect_to(to, turn);
                     self.unblock(slot, tag, redirect, turn);
                 }
-                Fate::ThrowOut => {
+                UnblockAction::Disconnect => {
                     self.stop_waiting(slot);
                     self.clients[slot.0 as usize].input.clear();
                     self.reply(slot, tag, Reply::Error(ErrorKind::Unblocked), turn);
@@ -253,21 +252,21 @@ impl Server {
     /// Decides the treatment of a client blocked in `kind`, with the checks in the order of
     /// `disconnectOrRedirectAllBlockedClients` (9.x, blocked.c). `WAIT` does not write, so it stays
     /// blocked after `READONLY`. It has no key, so it is never redirected.
-    fn fate(&self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) -> Fate {
+    fn unblock_action(&self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) -> UnblockAction {
         match turn.behaviour.blocked_clients {
             BlockedClients::UnblockAtDemotion | BlockedClients::UnblockAtCompletion => {
-                Fate::ThrowOut
+                UnblockAction::Disconnect
             }
             BlockedClients::RedirectAtCompletion => {
                 let client = &self.clients[slot.0 as usize];
                 if client.readonly && !kind.flags().any(Flags::WRITE) {
-                    return Fate::Stay;
+                    return UnblockAction::Stay;
                 }
                 match (client.blocked, self.primary) {
                     (Blocked::List { .. } | Blocked::Stream { .. }, Some(primary))
                         if client.capa =>
                     {
-                        Fate::Redirect(primary)
+                        UnblockAction::Redirect(primary)
                     }
                     (
                         Blocked::No
@@ -277,7 +276,7 @@ impl Server {
                         | Blocked::Stream { .. }
                         | Blocked::Wait { .. },
                         _,
-                    ) => Fate::ThrowOut,
+                    ) => UnblockAction::Disconnect,
                 }
             }
         }
@@ -312,5 +311,45 @@ impl Server {
         };
         self.pause.all()
             || (self.pause.writes() && flags.any(Flags::WRITE.with(Flags::MAY_REPLICATE)))
+    }
+
+    /// `CLIENT UNBLOCK` (8.0.1, networking.c:3483 `clientCommand`) replies 1 if the client was
+    /// blocked, and 0 otherwise. Returns `None` if the process panics.
+    pub(super) fn client_unblock(
+        &mut self,
+        target: ConnSlot,
+        reason: UnblockReason,
+        turn: &mut Turn<'_>,
+    ) -> Option<Reply> {
+        let Some(client) = self.clients.get(target.0 as usize) else {
+            return Some(Reply::Int(0));
+        };
+        if !client.is_open() || client.closing {
+            return Some(Reply::Int(0));
+        }
+        let (tag, timed_out) = match client.blocked {
+            Blocked::No | Blocked::Released(_) => return Some(Reply::Int(0)),
+            Blocked::List { tag, .. } | Blocked::Stream { tag, .. } => (tag, Reply::Nil),
+            Blocked::Wait { tag, offset, .. } => (tag, Reply::Int(self.acknowledged(offset))),
+            Blocked::Postponed(request) => {
+                match (turn.behaviour.postponed_unblock, reason) {
+                    (PostponedUnblock::Refused, UnblockReason::Timeout | UnblockReason::Error) => {
+                        return Some(Reply::Int(0));
+                    }
+                    (PostponedUnblock::Panics, UnblockReason::Timeout) => {
+                        turn.effects.push(Effect::Panic);
+                        return None;
+                    }
+                    (PostponedUnblock::Panics, UnblockReason::Error) => {}
+                }
+                (request.tag, Reply::Nil)
+            }
+        };
+        let reply = match reason {
+            UnblockReason::Timeout => timed_out,
+            UnblockReason::Error => Reply::Error(ErrorKind::UnblockedByClient),
+        };
+        self.unblock(target, tag, reply, turn);
+        Some(Reply::Int(1))
     }
 }

@@ -1,19 +1,15 @@
 //! Server startup and crash, and the state that persists on disk in between.
 
 use super::failover::Failover;
-use super::handshake::ReplState;
-use super::hold::Hold;
 use super::info::RunId;
-use super::{Clock, LinkNo, Server, Turn};
-use crate::valkey::address::{Addr, AddressBook, NodeId};
-use crate::valkey::config::{Config, Persistence};
-use crate::valkey::data::Data;
-use crate::valkey::defect::Defect;
-use crate::valkey::dropped::Replaced;
-use crate::valkey::epoch::Epoch;
-use crate::valkey::note::LoadedFrom;
+use super::primary_link::ReplState;
+use super::target_holds::Hold;
+use super::{HostClock, LinkNo, Server, Turn};
 use crate::valkey::pause::PauseTable;
-use crate::valkey::replication::ReplId;
+use crate::valkey::{
+    Addr, AddressBook, Config, Dataset, Defect, DropCause, DroppedWrites, Epoch, LoadedFrom,
+    NodeId, Persistence, ReplId,
+};
 use rebound_engine::Duration;
 use rebound_net::HostId;
 
@@ -26,29 +22,29 @@ pub(super) const INITIAL_OFFSET: u64 = 1_000;
 /// A node's persistent state: an RDB file with its replication ID, and the configuration file.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Disk {
-    pub(super) data: Data,
+    pub(super) data: Dataset,
     pub(super) replid: ReplId,
     pub(super) offset: u64,
     /// Saved beside the replication ID (`rdbSaveInfoAuxFields`).
     pub(super) redirect_epoch: Epoch,
-    pub(super) file: ConfigFile,
+    pub(super) file: ReplicaOfLine,
     /// The other settings in the file. `CONFIG SET` changes only the running process.
     pub(super) config: Config,
 }
 
 /// The `replicaof` line of the configuration file.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) enum ConfigFile {
+pub(super) enum ReplicaOfLine {
     /// Unchanged since the start of the run.
     #[default]
-    AsGiven,
+    Initial,
     /// The primary, if any, as of the last `CONFIG REWRITE`.
     Rewritten(Option<Addr>),
 }
 
 /// The way a server process comes into existence.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Start {
+pub enum StartMode {
     /// The process was running before time zero, in sync with its primary and replicas.
     ///
     /// Its first `replicationCron` has already run. No replica is attached to a new process, so
@@ -58,7 +54,7 @@ pub enum Start {
         /// The phase of `serverCron` within its second.
         phase: Duration,
         /// The host's clock, which later processes inherit.
-        clock: Clock,
+        clock: HostClock,
         /// The cluster nodes' last pings are staggered. Otherwise all of them ping at time zero.
         in_turn: bool,
     },
@@ -73,25 +69,25 @@ impl Server {
     pub fn reset(&mut self, root: NodeId) {
         self.data.clear();
         self.disk.data.clear();
-        self.disk.replid = ReplId::made(root, 0);
+        self.disk.replid = ReplId::new(root, 0);
         self.disk.offset = INITIAL_OFFSET;
         self.disk.redirect_epoch = Epoch::FIRST;
-        self.disk.file = ConfigFile::AsGiven;
-        self.clock = Clock::default();
+        self.disk.file = ReplicaOfLine::Initial;
+        self.clock = HostClock::default();
         self.link.number = LinkNo::default();
         self.run_id = RunId::default();
-        self.replids_made = 0;
+        self.replid_count = 0;
         self.published = 0;
         self.dropped.clear();
         if let Some(cluster) = &mut self.cluster {
             cluster.form();
         }
-        self.forget_process();
+        self.clear_volatile_state();
     }
 
     /// Clears the process's memory, except for the dataset. The pattern names every field, so a new
     /// one does not compile until it is classified as volatile or persistent.
-    fn forget_process(&mut self) {
+    fn clear_volatile_state(&mut self) {
         let Server {
             node: _,
             cluster,
@@ -112,14 +108,14 @@ impl Server {
             blocked,
             subscribers,
             watched,
-            awaited,
+            module_waiters,
             ready_keys,
             loading,
             shutdown,
             unaccepted,
             held_stream,
-            getack_wanted,
-            clients_cron_place,
+            getack_pending,
+            clients_cron_cursor,
             inbox,
             closing,
             handled,
@@ -137,13 +133,13 @@ impl Server {
             clock: _,
             disk: _,
             run_id: _,
-            replids_made: _,
+            replid_count: _,
             published: _,
             dropped: _,
         } = self;
         link.forget();
         if let Some(cluster) = cluster {
-            cluster.forget_process();
+            cluster.clear_volatile_state();
         }
         *primary = None;
         *cached = None;
@@ -161,14 +157,14 @@ impl Server {
         blocked.clear();
         subscribers.clear();
         watched.clear();
-        awaited.clear();
+        module_waiters.clear();
         ready_keys.clear();
         *loading = None;
         *shutdown = None;
         unaccepted.clear();
         held_stream.clear();
-        *getack_wanted = false;
-        *clients_cron_place = 0;
+        *getack_pending = false;
+        *clients_cron_cursor = 0;
         inbox.clear();
         closing.clear();
         *handled = 0;
@@ -185,27 +181,29 @@ impl Server {
     /// A primary keeps the replication ID on disk as its second ID, so that replicas can resync
     /// partially. A replica synthesises a cached primary from it (8.0.1, `rdbLoad` and
     /// `replicationCachePrimaryUsingMyself`).
-    pub fn boot(&mut self, primary: Option<Addr>, start: Start, turn: &mut Turn<'_>) {
-        let restarted = start == Start::Now;
+    pub fn boot(&mut self, primary: Option<Addr>, start: StartMode, turn: &mut Turn<'_>) {
+        let restarted = start == StartMode::Now;
         match start {
-            Start::Earlier { .. } => self.disk.config = turn.config.clone(),
-            Start::Now => turn.config.clone_from(&self.disk.config),
+            StartMode::Earlier { .. } => self.disk.config = turn.config.clone(),
+            StartMode::Now => turn.config.clone_from(&self.disk.config),
         }
-        self.forget_process();
+        self.clear_volatile_state();
         self.pause = PauseTable::of(&turn.behaviour.redis);
         self.new_run_id(turn);
         let primary = match (&mut self.cluster, self.disk.file) {
             (Some(cluster), _) => cluster.boot(start, turn).map(AddressBook::of),
-            (None, ConfigFile::AsGiven) => primary,
-            (None, ConfigFile::Rewritten(primary)) => primary,
+            (None, ReplicaOfLine::Initial) => primary,
+            (None, ReplicaOfLine::Rewritten(primary)) => primary,
         };
-        let begins_anew = primary.is_none() && restarted && !turn.behaviour.redis.history_is_loaded;
-        let offset = if begins_anew { 0 } else { self.disk.offset };
-        self.dropped.note(
-            (turn.now, Replaced::ByRestart),
+        let loses_history =
+            primary.is_none() && restarted && !turn.behaviour.redis.history_is_loaded;
+        let offset = if loses_history { 0 } else { self.disk.offset };
+        self.dropped.extend(DroppedWrites::between(
+            turn.now,
+            DropCause::ByRestart,
             (self.offset, &self.data),
             (offset, &self.disk.data),
-        );
+        ));
         self.data.copy_from(&self.disk.data);
         self.offset = offset;
         self.redirect_epoch = self.disk.redirect_epoch;
@@ -214,7 +212,7 @@ impl Server {
         self.start_crons(start, turn);
         if primary.is_none() && restarted {
             self.replid = self.new_replid();
-            if !begins_anew {
+            if !loses_history {
                 self.replid2 = Some(self.disk.replid);
                 self.second_replid_offset = self.offset + 1;
             }
@@ -224,9 +222,9 @@ impl Server {
         if restarted && (primary.is_some() || !turn.behaviour.redis.history_is_loaded) {
             // `loadDataFromDisk` (8.0.1, server.c) creates a backlog only for a primary, and in 6.2
             // never.
-            self.backlog.forget()
+            self.backlog.forget();
         } else {
-            self.backlog.start_at(self.offset)
+            self.backlog.start_at(self.offset);
         }
         // `loadDataFromDisk` caches a primary only from an RDB file. Otherwise `PSYNC ? -1`
         // follows.
@@ -235,14 +233,14 @@ impl Server {
             self.cached = Some((self.replid, self.offset));
         }
         match start {
-            Start::Earlier { .. } => {
+            StartMode::Earlier { .. } => {
                 self.trace_role(turn);
                 if primary.is_some() {
                     self.link.first_ack_due = true;
                     self.connect_with_primary(turn);
                 }
             }
-            Start::Now => {
+            StartMode::Now => {
                 if primary.is_some() {
                     self.link.repl_state = ReplState::Connect;
                 }
@@ -255,16 +253,16 @@ impl Server {
         }
     }
 
-    fn start_crons(&mut self, start: Start, turn: &Turn<'_>) {
+    fn start_crons(&mut self, start: StartMode, turn: &Turn<'_>) {
         match start {
-            Start::Earlier { phase, clock, .. } => {
+            StartMode::Earlier { phase, clock, .. } => {
                 self.clock = clock;
                 let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
                 self.cron_loops = phase.0 / period.0;
                 self.next_cron = turn.now + Duration(phase.0 % period.0) + Duration(1);
                 self.replication_cron_loops = 1;
             }
-            Start::Now => {
+            StartMode::Now => {
                 self.cron_loops = 0;
                 self.next_cron = turn.now + FIRST_CRON;
                 self.replication_cron_loops = 0;
@@ -276,15 +274,15 @@ impl Server {
     /// primary, if any. In `failover-in-progress` that is the failover's target.
     pub(super) fn config_rewrite(&mut self, turn: &Turn<'_>) {
         if !turn.has(Defect::RoleNotSaved) {
-            self.disk.file = ConfigFile::Rewritten(self.primary);
+            self.disk.file = ReplicaOfLine::Rewritten(self.primary);
         }
         self.disk.config = turn.config.clone();
     }
 
     /// Generates the node's next replication ID.
     pub(super) fn new_replid(&mut self) -> ReplId {
-        self.replids_made += 1;
-        ReplId::made(self.node, self.replids_made)
+        self.replid_count += 1;
+        ReplId::new(self.node, self.replid_count)
     }
 
     /// Saves the dataset and the replication state to disk.
@@ -307,6 +305,6 @@ impl Server {
             Persistence::LastSync => {}
             Persistence::Everything => self.save(),
         }
-        self.forget_process();
+        self.clear_volatile_state();
     }
 }

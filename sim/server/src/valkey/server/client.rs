@@ -2,10 +2,9 @@
 
 use std::collections::VecDeque;
 
-use super::waiting::Place;
-use crate::valkey::address::Addr;
-use crate::valkey::command::{CallId, Command};
-use crate::valkey::message::{Request, Tag, WriteId};
+use super::wait_queue::Ticket;
+use super::{ConnSlot, Server};
+use crate::valkey::{Addr, CallId, ClientType, Command, Request, Tag, WriteId};
 use rebound_engine::Time;
 use rebound_net::HostId;
 
@@ -38,7 +37,7 @@ pub(super) enum Blocked {
 
 /// An accepted connection.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Client {
+pub(super) struct ServerClient {
     pub(super) peer: Option<HostId>,
     /// The client has sent `CLIENT CAPA redirect`.
     pub(super) capa: bool,
@@ -56,7 +55,7 @@ pub(super) struct Client {
     /// The client has sent `HELLO 3`.
     pub(super) resp3: bool,
     /// The client's position in the wait queue that `blocked` implies.
-    pub(super) place: Place,
+    pub(super) ticket: Ticket,
     /// Requests pipelined behind the blocked one.
     pub(super) input: VecDeque<Request>,
     pub(super) subscriptions: u32,
@@ -79,7 +78,7 @@ pub(super) struct Client {
     pub(super) closing: bool,
 }
 
-impl Client {
+impl ServerClient {
     pub(super) fn open(&mut self, peer: HostId) {
         debug_assert!(self.peer.is_none());
         self.peer = Some(peer);
@@ -92,10 +91,10 @@ impl Client {
         );
         queue.clear();
         input.clear();
-        *self = Client {
+        *self = ServerClient {
             queue,
             input,
-            ..Client::default()
+            ..ServerClient::default()
         };
     }
 
@@ -121,5 +120,47 @@ impl Client {
         self.dirty_exec = false;
         self.dirty_cas = false;
         self.queue.clear();
+    }
+
+    /// `getClientType` (8.0.1, networking.c).
+    fn kind(&self) -> ClientType {
+        if self.replica {
+            ClientType::Replica
+        } else if self.subscriptions > 0 {
+            ClientType::PubSub
+        } else {
+            ClientType::Normal
+        }
+    }
+}
+
+impl Server {
+    /// `CLIENT KILL TYPE` (8.0.1, networking.c `clientKillCommand`) closes every connection of a
+    /// type, except the caller's and the operator's, and returns their number. Their postponed or
+    /// blocked commands never run, even if the same transaction continues with `CLIENT UNPAUSE`.
+    ///
+    /// Replies from earlier in this turn are still sent, whereas `freeClient` drops unwritten
+    /// output.
+    pub(super) fn client_kill(&mut self, me: ConnSlot, kind: ClientType) -> u32 {
+        let mut killed = 0;
+        for index in 0..self.clients.len() as u32 {
+            let slot = ConnSlot(index);
+            let client = &mut self.clients[index as usize];
+            let spared = slot == me || slot == ConnSlot::OPERATOR;
+            if spared || !client.is_open() || client.closing || client.kind() != kind {
+                continue;
+            }
+            killed += 1;
+            client.input.clear();
+            client.discard();
+            let replica = client.replica;
+            self.stop_waiting(slot);
+            self.subscribers.remove(slot);
+            self.close_asap(slot);
+            if replica {
+                self.replica_lost(slot);
+            }
+        }
+        killed
     }
 }

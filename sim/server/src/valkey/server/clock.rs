@@ -5,7 +5,7 @@ use rebound_engine::{Duration, Time};
 /// A host's clock, as a process observes it. By default its seconds are aligned with the run, and
 /// timers fire on time.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Clock {
+pub struct HostClock {
     /// The fraction of a `time()` second that has passed at time zero.
     pub ahead: Duration,
     /// The lateness of each `serverCron`. The next run is due one period after the last one
@@ -13,7 +13,7 @@ pub struct Clock {
     pub late: Duration,
 }
 
-impl Clock {
+impl HostClock {
     /// Returns the elapsed time as a difference of `time()` values, which is off by up to a second.
     pub(super) fn seconds(self, since: Time, now: Time) -> Duration {
         const SECOND: u64 = 1_000_000_000;
@@ -34,13 +34,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_out_ends_up_to_a_second_early_or_late() {
+    fn a_timeout_expires_up_to_a_second_early_or_late() {
         let ms = |n| Time(Duration::millis(n).0);
         let two = Duration::secs(2);
         let over = |ahead, since, now| {
-            let clock = Clock {
+            let clock = HostClock {
                 ahead: Duration::millis(ahead),
-                ..Clock::default()
+                ..HostClock::default()
             };
             clock.longer_than(two, ms(since), ms(now))
         };

@@ -3,17 +3,13 @@
 use super::client::Blocked;
 use super::keys::milliseconds;
 use super::{ConnSlot, Effect, Server, Turn};
-use crate::sentinel::{EVENTS, HELLO};
-use crate::valkey::behaviour::Wording;
-use crate::valkey::command::Command;
-use crate::valkey::command_table::CommandKind;
-use crate::valkey::data::{Execution, Value, WrongType};
-use crate::valkey::defect::Defect;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{Message, Reply, Tag, WriteId};
-use crate::valkey::note::Note;
-use crate::valkey::pause::{Actions, Purpose};
-use crate::valkey::replication::{MessageId, ReplOp};
+use crate::valkey::data::WrongType;
+use crate::valkey::pause::{PausePurpose, PausedActions};
+use crate::valkey::sentinel_messages::{EVENTS, HELLO};
+use crate::valkey::{
+    Command, CommandKind, Defect, ErrorKind, ErrorWording, Execution, Message, MessageId, ReplOp,
+    Reply, ServerEvent, Tag, Value, WriteId,
+};
 use rebound_engine::Duration;
 
 impl Server {
@@ -33,7 +29,7 @@ impl Server {
                 timeout_ms,
                 write,
             } if self.data.list_len(key) == 0 => {
-                return self.block_for_element(slot, tag, (key, write), timeout_ms, turn);
+                return self.block_for_element(slot, tag, key, write, timeout_ms, turn);
             }
             Command::XReadBlock { key, timeout_ms } => {
                 let until = deadline(turn, timeout_ms);
@@ -45,17 +41,19 @@ impl Server {
                 replicas,
                 timeout_ms,
             } => self.wait(slot, tag, replicas, timeout_ms, turn),
-            Command::Shutdown(how) => self.shutdown_command((slot, tag), how, turn),
+            Command::Shutdown(how) => self.shutdown_command(slot, tag, how, turn),
             Command::ReplConfAck(offset) => {
                 return self.replconf_ack(slot, offset.bytes(), turn);
             }
-            Command::ClusterSyncSlots(said) => self.sync_slots_command(slot, said, turn),
+            Command::ClusterSyncSlots(subcommand) => {
+                self.sync_slots_command(slot, subcommand, turn)
+            }
             Command::Psync {
                 replid,
                 offset,
                 failover,
                 epoch,
-            } => self.sync_command((slot, tag), (replid, offset.bytes()), failover, epoch, turn),
+            } => self.sync_command(slot, tag, (replid, offset.bytes()), failover, epoch, turn),
             Command::Module(_, call) => self.execute_in_module(slot, tag, call, turn),
             Command::Get(_)
             | Command::MGet(..)
@@ -150,7 +148,7 @@ impl Server {
             Command::PfCount(key) => self.pfcount(key, turn),
             Command::ObjectEncoding(key) => self.object_encoding(key, turn),
             Command::DbSize => Reply::Int(self.data.keys().count() as u32),
-            Command::Keys => Reply::Array(self.keys_there(turn)),
+            Command::Keys => Reply::Array(self.count_live_keys(turn)),
             Command::Scan => Reply::Array(2), // The cursor, and the keys.
             Command::Watch(key) => self.watch(slot, key),
             Command::Unwatch => {
@@ -188,7 +186,9 @@ impl Server {
                 Reply::Subscribed
             }
             Command::Publish(channel) => self.publish_command(slot, channel, turn),
-            Command::Hello(hello) => self.spread(HELLO, MessageId::of_hello(hello), turn),
+            Command::Hello(hello) => {
+                self.publish_and_propagate(HELLO, MessageId::of_hello(hello), turn)
+            }
             Command::Sentinel(_) => Reply::Error(ErrorKind::UnknownCommand),
             Command::Ping => Reply::Pong,
             Command::Info | Command::Role => self.info(turn),
@@ -205,16 +205,15 @@ impl Server {
                 Reply::Ok
             }
             Command::ClientPause(kind, ms) => {
-                let lasts = Duration::millis(u64::from(ms));
-                let release = self
-                    .pause
-                    .pause_by_client(turn.now, lasts, Actions::of(kind));
+                let duration = Duration::millis(u64::from(ms));
+                let release =
+                    self.pause
+                        .pause_by_client(turn.now, duration, PausedActions::of(kind));
                 self.release(release, turn);
                 Reply::Ok
             }
             Command::ClientUnpause => {
-                let release = self.pause.unpause(turn.now, Purpose::ByClientCommand);
-                self.release(release, turn);
+                self.unpause(PausePurpose::ByClientCommand, turn);
                 Reply::Ok
             }
             Command::ClientKill(kind) => Reply::Int(self.client_kill(slot, kind)),
@@ -382,12 +381,12 @@ impl Server {
         turn: &mut Turn<'_>,
     ) {
         if let (Some(peer), Some(write)) = (self.clients[slot.0 as usize].peer, write) {
-            let note = Note::Repeated {
+            let event = ServerEvent::Repeated {
                 peer,
                 write,
                 changed,
             };
-            turn.effects.push(Effect::Note(note));
+            turn.effects.push(Effect::Note(event));
         }
     }
 
@@ -401,17 +400,22 @@ impl Server {
         let message = self.next_message();
         self.published += 1;
         if let Some(peer) = self.clients[slot.0 as usize].peer {
-            turn.effects.push(Effect::Note(Note::Published {
+            turn.effects.push(Effect::Note(ServerEvent::Published {
                 peer,
                 channel,
                 message,
             }));
         }
-        self.spread(channel, message, turn)
+        self.publish_and_propagate(channel, message, turn)
     }
 
     /// Delivers a message to the local subscribers and propagates it to the replicas.
-    fn spread(&mut self, channel: u32, message: MessageId, turn: &mut Turn<'_>) -> Reply {
+    fn publish_and_propagate(
+        &mut self,
+        channel: u32,
+        message: MessageId,
+        turn: &mut Turn<'_>,
+    ) -> Reply {
         let receivers = self.publish(channel, message, turn);
         self.propagate(ReplOp::Publish(channel, message));
         Reply::Int(receivers)
@@ -455,7 +459,7 @@ impl Server {
         let count = queue.len();
         for (_, command) in queue.drain(..) {
             if let Command::Shutdown(how) = command {
-                self.shutdown_command((slot, tag), how, turn)?;
+                self.shutdown_command(slot, tag, how, turn)?;
                 continue;
             }
             self.call(slot, command, turn);
@@ -475,10 +479,12 @@ impl Server {
 }
 
 /// Returns the error of a server without `CLIENT CAPA`.
-const fn unknown_capa(wording: Wording) -> ErrorKind {
+const fn unknown_capa(wording: ErrorWording) -> ErrorKind {
     match wording {
-        Wording::V6_2 => ErrorKind::UnknownCapaOrArity,
-        Wording::V7_2 | Wording::V8 | Wording::V9_0 | Wording::V9_1 => ErrorKind::UnknownCapa,
+        ErrorWording::V6_2 => ErrorKind::UnknownCapaOrArity,
+        ErrorWording::V7_2 | ErrorWording::V8 | ErrorWording::V9_0 | ErrorWording::V9_1 => {
+            ErrorKind::UnknownCapa
+        }
     }
 }
 

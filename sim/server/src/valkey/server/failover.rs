@@ -2,16 +2,13 @@
 //! replication.c:4739–4990; the same in 7.2.7 and 8.0.0-rc1).
 
 use super::blocked::RoleChange;
-use super::handshake::ReplState;
+use super::primary_link::ReplState;
 use super::replicas::Replica;
 use super::{Server, Turn};
-use crate::valkey::address::Addr;
-use crate::valkey::behaviour::{Demotion, FailoverTarget};
-use crate::valkey::defect::Defect;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{FailoverState, Reply};
-use crate::valkey::note::FailoverEnd;
-use crate::valkey::pause::{Actions, Purpose};
+use crate::valkey::pause::PausePurpose;
+use crate::valkey::{
+    Addr, Defect, Demotion, ErrorKind, FailoverEnd, FailoverState, FailoverTarget, Reply,
+};
 use rebound_engine::{Duration, Time};
 
 /// `failover_state` and its related fields.
@@ -27,9 +24,9 @@ pub(super) struct Failover {
     /// Without `TO`: the first replica to catch up, while a remedy delays the hand-over to it.
     pub(super) chosen: Option<Addr>,
     /// The target has been announced to the replicas (target-holds).
-    pub(super) told: bool,
+    pub(super) announced: bool,
     /// `PSYNC … FAILOVER` has been sent, so the target may already be a primary.
-    pub(super) asked: bool,
+    pub(super) psync_sent: bool,
 }
 
 impl Failover {
@@ -81,19 +78,13 @@ impl Server {
             force: force && !turn.has(Defect::ForceIgnored),
             target: to,
             chosen: None,
-            told: false,
-            asked: false,
+            announced: false,
+            psync_sent: false,
         };
         // Neither a timeout nor CLIENT UNPAUSE ends this pause, only `clearFailoverState`.
-        let release = self.pause.pause(
-            turn.now,
-            Purpose::DuringFailover,
-            Time::NEVER,
-            Actions::WRITE_SET,
-        );
-        self.release(release, turn);
+        self.pause_writes(PausePurpose::DuringFailover, Time::NEVER, turn);
         if let Some(target) = to {
-            self.tell_target(target, turn);
+            self.announce_target(target, turn);
         }
         self.trace_failover(FailoverEnd::Underway, turn);
         Reply::Ok
@@ -132,11 +123,11 @@ impl Server {
             return;
         }
         let Some(candidate) = self.failover.candidate() else {
-            self.choose(turn);
+            self.choose_target(turn);
             return;
         };
         match self.find_replica(candidate) {
-            Some(replica) if self.has_everything(replica, turn) => self.proceed(turn),
+            Some(replica) if self.is_caught_up(replica, turn) => self.proceed(turn),
             Some(_) => {}
             // A target named by `TO` may reconnect. One that was only chosen is not waited for.
             None if self.failover.target.is_none() => {
@@ -147,24 +138,24 @@ impl Server {
         }
     }
 
-    fn has_everything(&self, replica: &Replica, turn: &Turn<'_>) -> bool {
+    fn is_caught_up(&self, replica: &Replica, turn: &Turn<'_>) -> bool {
         replica.acked == self.offset || turn.has(Defect::OffsetUnchecked)
     }
 
     /// Without `TO`, the first replica to catch up becomes the target. Under target-holds it must
     /// first acknowledge the announcement.
-    fn choose(&mut self, turn: &mut Turn<'_>) {
+    fn choose_target(&mut self, turn: &mut Turn<'_>) {
         let first = self
             .replicas
             .iter()
-            .find(|replica| self.has_everything(replica, turn));
+            .find(|replica| self.is_caught_up(replica, turn));
         let Some(chosen) = first.and_then(|replica| replica.address) else {
             return;
         };
         self.failover.chosen = Some(chosen);
         match turn.behaviour.failover_target {
             FailoverTarget::Redirects => self.proceed(turn),
-            FailoverTarget::Holds => self.tell_target(chosen, turn),
+            FailoverTarget::Holds => self.announce_target(chosen, turn),
         }
     }
 
@@ -210,8 +201,7 @@ impl Server {
         };
         self.trace_failover(how, turn);
         if turn.has(Defect::PauseLiftedEarly) {
-            let release = self.pause.unpause(turn.now, Purpose::DuringFailover);
-            self.release(release, turn);
+            self.unpause(PausePurpose::DuringFailover, turn);
         }
         match turn.behaviour.demotion {
             Demotion::BeforeDialling => {
@@ -230,7 +220,7 @@ impl Server {
         match self.failover.state {
             FailoverState::NoFailover => {}
             FailoverState::WaitForSync => {
-                self.call_off();
+                self.announce_cancellation();
                 self.close_link(turn);
             }
             FailoverState::InProgress if turn.has(Defect::DemotedForGood) => {}
@@ -264,7 +254,7 @@ impl Server {
         if turn.has(Defect::PauseNeverLifted) {
             return;
         }
-        let release = self.pause.unpause(turn.now, Purpose::DuringFailover);
+        let release = self.pause.unpause(turn.now, PausePurpose::DuringFailover);
         if !turn.has(Defect::PostponedForgotten) {
             self.release(release, turn);
         }

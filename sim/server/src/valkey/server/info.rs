@@ -1,10 +1,8 @@
 //! Replies to `INFO` and `ROLE` (8.0.1, `genValkeyInfoString` in server.c).
 
-use super::handshake::ReplState;
+use super::primary_link::ReplState;
 use super::{Server, Turn};
-use crate::valkey::address::Addr;
-use crate::valkey::message::{Belief, LinkState, Reply};
-use crate::valkey::particulars::{NodeSet, Particulars};
+use crate::valkey::{Addr, Belief, InfoFields, LinkState, NodeSet, Reply};
 use rebound_engine::Calm;
 
 /// `run_id`. Real ones are 40 random hex digits. Here the upper half is random and the lower half
@@ -14,7 +12,7 @@ pub(super) struct RunId(u32);
 
 /// A node's full replication state, for real clients, which read more of it than simulated ones.
 #[derive(Clone, Debug)]
-pub struct ReplicationSurvey {
+pub struct ReplicationInfo {
     /// `run_id`
     pub run_id: u32,
     /// The role, failover state and link state.
@@ -28,12 +26,12 @@ pub struct ReplicationSurvey {
     /// `connected_clients`
     pub clients: usize,
     /// The connected replicas.
-    pub replicas: Vec<ReplicaSurvey>,
+    pub replicas: Vec<ReplicaInfo>,
 }
 
 /// A replica, as its primary reports it.
 #[derive(Copy, Clone, Debug)]
-pub struct ReplicaSurvey {
+pub struct ReplicaInfo {
     /// The address that it announced.
     pub address: Addr,
     /// The replica has been sent its snapshot, or resynced partially.
@@ -55,7 +53,7 @@ impl Server {
     }
 
     fn link_down_seconds(&self, turn: &Turn<'_>) -> i16 {
-        match (self.belief().link, self.link.down_since) {
+        match (self.replication_status().link, self.link.down_since) {
             (LinkState::None | LinkState::Up, _) => 0,
             (LinkState::Down | LinkState::Sync, None) => -1,
             (LinkState::Down | LinkState::Sync, Some(since)) => {
@@ -65,10 +63,10 @@ impl Server {
         }
     }
 
-    pub(super) fn replication_survey(&self, turn: &Turn<'_>) -> ReplicationSurvey {
-        let belief = self.belief();
+    pub(super) fn replication_info(&self, turn: &Turn<'_>) -> ReplicationInfo {
+        let belief = self.replication_status();
         let replicas = self.replicas.iter().filter_map(|replica| {
-            Some(ReplicaSurvey {
+            Some(ReplicaInfo {
                 address: replica.address?,
                 online: replica.is_online(),
                 offset: replica.acked,
@@ -80,7 +78,7 @@ impl Server {
             .iter()
             .skip(1)
             .filter(|client| client.is_open());
-        ReplicationSurvey {
+        ReplicationInfo {
             run_id: self.run_id.0,
             belief,
             // `roleCommand` (8.0.1, replication.c)
@@ -109,11 +107,11 @@ impl Server {
             }
         }
         Reply::Info {
-            belief: self.belief(),
+            belief: self.replication_status(),
             primary: self.primary,
             offset: self.offset.into(),
             link_down_seconds: self.link_down_seconds(turn),
-            particulars: turn.particulars.keep(Particulars {
+            particulars: turn.particulars.intern(InfoFields {
                 run_id: self.run_id.0,
                 priority: turn.config.replica_priority,
                 replicas,

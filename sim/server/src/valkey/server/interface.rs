@@ -1,15 +1,11 @@
 //! A server's inputs, effects and per-turn context. A server does no I/O, reads no clock and owns
 //! no random generator.
 
-use super::{BusInput, Module, Packets, Snapshots, Way};
-use crate::valkey::address::{Addr, AddressBook, NodeId};
-use crate::valkey::behaviour::Behaviour;
-use crate::valkey::config::Config;
-use crate::valkey::data::ElementLog;
-use crate::valkey::message::{BusMessage, Message, Request};
-use crate::valkey::note::Note;
-use crate::valkey::particulars::ParticularsLog;
-use crate::valkey::topology::Topologies;
+use super::{BusDirection, BusInput, Module, Packets, Snapshots};
+use crate::valkey::{
+    Addr, AddressBook, Behaviour, BusMessage, Config, Defect, ElementLog, InfoFieldsLog, Message,
+    NodeId, Request, ServerEvent, Topologies,
+};
 use rebound_engine::{Calm, Time};
 use rebound_net::{Closing, ConnectFailure};
 
@@ -63,11 +59,11 @@ pub enum Effect {
     /// Open a connection on the cluster bus to another node.
     BusDial(NodeId),
     /// Send on a connection of the cluster bus.
-    BusSend(NodeId, Way, BusMessage),
+    BusSend(NodeId, BusDirection, BusMessage),
     /// Close a connection of the cluster bus.
-    BusClose(NodeId, Way),
+    BusClose(NodeId, BusDirection),
     /// Record a trace event.
-    Note(Note),
+    Note(ServerEvent),
     /// The process crashes (`serverPanic`).
     Panic,
     /// The process exits cleanly, after its pending output (`exit`).
@@ -75,51 +71,57 @@ pub enum Effect {
 }
 
 /// The source of a server's random choices.
-pub trait Chance {
+pub trait RandomSource {
     /// Returns a number in `0..n`. `topic` names the choice in schedules, and `calm` selects its
     /// default value.
     fn below(&mut self, topic: &'static str, n: u64, calm: Calm) -> u64;
 }
 
-/// What a server may use in a turn.
+/// The environment in which a server runs one turn of its event loop.
 pub struct Turn<'a> {
-    /// The present.
+    /// The current virtual time.
     pub now: Time,
-    /// When applications give up blocking pops that have no time-out, as `CLIENT UNBLOCK` would:
-    /// at the end of a run's load. [`Time::NEVER`] if they do not.
+    /// The time at which applications cancel blocking pops without a timeout, as `CLIENT UNBLOCK`
+    /// would. This is the end of the workload, or [`Time::NEVER`].
     pub pops_until: Time,
-    /// The node's configuration, which its operator can change.
+    /// The node's configuration, which `CONFIG SET` can change.
     pub config: &'a mut Config,
     /// The rules that the node follows.
     pub behaviour: &'static Behaviour,
-    /// Which node listens where.
+    /// The addresses of all nodes.
     pub addresses: &'a AddressBook,
     /// Snapshots in transit.
     pub snapshots: &'a mut Snapshots,
-    /// Values that replies carry.
+    /// The values of `MGET` replies.
     pub elements: &'a mut ElementLog,
     /// Packets of the cluster bus in transit.
     pub packets: &'a mut Packets,
-    /// What nodes have answered to `CLUSTER SLOTS`.
+    /// The replies to `CLUSTER SLOTS`.
     pub topologies: &'a mut Topologies,
-    /// What nodes have said of themselves in `INFO`.
-    pub particulars: &'a mut ParticularsLog,
-    /// Which nodes are pinged and gossiped about, when an election begins, and the `run_id` of a
+    /// The fields of `INFO` replies.
+    pub particulars: &'a mut InfoFieldsLog,
+    /// The randomness for cluster pings, gossip and election delays, and for the `run_id` of a
     /// standalone server.
-    pub chance: &'a mut dyn Chance,
-    /// Who carries out the commands of real clients, where there are any.
+    pub chance: &'a mut dyn RandomSource,
+    /// The implementation of real clients' commands, if the run has such clients.
     pub module: Option<&'a mut dyn Module>,
-    /// What the server wants done, in order.
+    /// The output buffer for effects, in order.
     pub effects: &'a mut Vec<Effect>,
 }
 
 impl Turn<'_> {
-    /// Where clients are told to find a node of the cluster.
+    /// Returns the address that clients are given for a cluster node.
     pub(super) fn endpoint(&self, node: NodeId) -> Addr {
         if self.behaviour.redis.cluster_hostnames {
             self.addresses.endpoint(node)
         } else {
             AddressBook::of(node)
         }
+    }
+
+    /// Returns whether the node runs with `defect`.
+    #[inline]
+    pub(super) fn has(&self, defect: Defect) -> bool {
+        self.behaviour.defect == Some(defect)
     }
 }

@@ -4,22 +4,21 @@
 //! than producing a false finding.
 
 use super::Server;
-use super::handshake::ReplState;
-use crate::valkey::message::FailoverState;
-use crate::valkey::replication::ReplId;
+use super::primary_link::ReplState;
+use crate::valkey::{FailoverState, ReplId};
 use rebound_engine::Time;
 
 /// A replication ID and offset. A turn must not decrease the offset under the same ID.
 #[derive(Copy, Clone)]
-pub(super) struct History {
+pub(super) struct StreamPosition {
     replid: ReplId,
     offset: u64,
 }
 
 impl Server {
     #[inline]
-    pub(super) fn history(&self) -> History {
-        History {
+    pub(super) fn stream_position(&self) -> StreamPosition {
+        StreamPosition {
             replid: self.replid,
             offset: self.offset,
         }
@@ -27,7 +26,7 @@ impl Server {
 
     /// Checks the invariants at the end of a turn that started at `before`.
     #[inline(always)]
-    pub(super) fn assert_invariants(&self, before: History, now: Time) {
+    pub(super) fn assert_invariants(&self, before: StreamPosition, now: Time) {
         // A full resync can lower the offset under the same ID, if the snapshot comes from a
         // replica that lags behind this node.
         if self.replid == before.replid && !self.backlog.starts_at(self.offset) {

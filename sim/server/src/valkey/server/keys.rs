@@ -1,11 +1,7 @@
 //! Key access for commands: expiry, `WATCH`, and read commands.
 
 use super::{ConnSlot, Server, Turn};
-use crate::valkey::data::{Data, Value};
-use crate::valkey::dropped::Dropped;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{Encoding, Reply, WriteId};
-use crate::valkey::replication::ReplOp;
+use crate::valkey::{Dataset, DroppedWrites, Encoding, ErrorKind, ReplOp, Reply, Value, WriteId};
 use rebound_engine::Time;
 
 /// Converts a time to the milliseconds in which expiry times are stored. Saturates after 49 days.
@@ -15,14 +11,14 @@ pub(super) fn milliseconds(now: Time) -> u32 {
 
 impl Server {
     /// Returns the node's dataset.
-    pub fn data(&self) -> &Data {
+    pub fn data(&self) -> &Dataset {
         &self.data
     }
 
     /// Returns the writes that the node has dropped, with one entry for each replacement of its
     /// data.
-    pub fn dropped(&self) -> &[Dropped] {
-        self.dropped.all()
+    pub fn dropped(&self) -> &[DroppedWrites] {
+        &self.dropped
     }
 
     /// `delGenericCommand`: deleting an absent key is not a change, and is not replicated.
@@ -108,7 +104,7 @@ impl Server {
                 data.get(key)
             }
         });
-        Reply::Elements(turn.elements.keep(values))
+        Reply::Elements(turn.elements.store(values))
     }
 
     /// `XREAD STREAMS key 0`
@@ -143,7 +139,7 @@ impl Server {
     }
 
     /// Returns the number of keys that `KEYS *` lists. Unlike `DBSIZE`, it skips expired keys.
-    pub(super) fn keys_there(&self, turn: &Turn<'_>) -> u16 {
+    pub(super) fn count_live_keys(&self, turn: &Turn<'_>) -> u16 {
         let now = milliseconds(turn.now);
         let there = |key: &u32| !self.data.is_expired(*key, now);
         self.data.keys().filter(there).count() as u16
@@ -166,7 +162,7 @@ impl Server {
         let client = &mut self.clients[slot.0 as usize];
         client.dirty_cas = false;
         if std::mem::take(&mut client.watches) {
-            self.watched.forget(slot);
+            self.watched.remove(slot);
         }
     }
 
@@ -192,7 +188,7 @@ impl Server {
         // A dirty client needs no further watching, and removing it keeps later writes cheap.
         while let Some(by) = op.key().and_then(|key| self.watched.of(key).next()) {
             self.clients[by.0 as usize].dirty_cas = true;
-            self.watched.forget(by);
+            self.watched.remove(by);
         }
     }
 
@@ -211,7 +207,7 @@ impl Server {
         client.readonly = false;
         client.asking = false;
         if std::mem::take(&mut client.subscriptions) > 0 {
-            self.subscribers.forget(slot);
+            self.subscribers.remove(slot);
         }
         Reply::Reset
     }

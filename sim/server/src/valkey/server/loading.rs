@@ -5,11 +5,9 @@
 //! does not run, and `beforeSleep` only writes replies and frees connections (8.0.1,
 //! server.c:1595).
 
-use super::handshake::ReplState;
+use super::primary_link::ReplState;
 use super::{Effect, Server, Turn};
-use crate::valkey::behaviour::Wording;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::note::{LoadedFrom, Note, ProcessEvent};
+use crate::valkey::{ErrorKind, ErrorWording, LoadedFrom, ProcessEvent, ServerEvent};
 use rebound_engine::{Duration, Time};
 
 /// The time to load the 2 MB after which a server polls for events
@@ -42,7 +40,7 @@ impl Server {
         });
         self.next_cron = self.next_cron.max(until);
         let loads = ProcessEvent::Loads { from, takes };
-        turn.effects.push(Effect::Note(Note::Process(loads)));
+        turn.effects.push(Effect::Note(ServerEvent::Process(loads)));
     }
 
     /// Returns whether the server is loading at startup. Meanwhile a cluster node accepts no bus
@@ -61,10 +59,10 @@ impl Server {
             let period = 1_000_000_000 / u64::from(turn.config.hz);
             self.cron_loops += turn.now.since(loading.since).0.div_ceil(period);
         }
-        if let ReplState::Received { over, .. } = self.link.repl_state {
+        if let ReplState::Received { closed, .. } = self.link.repl_state {
             self.link.repl_state = ReplState::Connected;
             self.link.last_io = turn.now;
-            if over {
+            if closed {
                 self.link_lost(self.link.number, turn);
                 return;
             }
@@ -78,9 +76,9 @@ impl Server {
 }
 
 /// Returns the version's `-LOADING` error.
-pub(super) fn loading_error(wording: Wording) -> ErrorKind {
+pub(super) fn loading_error(wording: ErrorWording) -> ErrorKind {
     match wording {
-        Wording::V6_2 | Wording::V7_2 => ErrorKind::LoadingRedis,
-        Wording::V8 | Wording::V9_0 | Wording::V9_1 => ErrorKind::Loading,
+        ErrorWording::V6_2 | ErrorWording::V7_2 => ErrorKind::LoadingRedis,
+        ErrorWording::V8 | ErrorWording::V9_0 | ErrorWording::V9_1 => ErrorKind::Loading,
     }
 }

@@ -3,77 +3,66 @@
 //! A turn is the work of Valkey's main thread between two sleeps: readable connections, then due
 //! timers, then `beforeSleep`. The submodules follow Valkey's source files and functions.
 
-mod alike;
 mod blocked;
 mod boot;
 mod client;
-mod clients_cron;
+mod client_index;
 mod clock;
 mod cluster;
 mod cron;
-mod epochs;
 mod execute;
 mod failover;
-mod handshake;
-mod history;
-mod hold;
 mod info;
-mod interest;
 mod interface;
 mod invariants;
 mod keys;
-mod kill;
 mod loading;
 mod module;
 mod payloads;
+mod primary_link;
 mod process;
+mod redirect_epoch;
 mod replicas;
 mod scripts;
 mod shutdown;
 mod snapshots;
-mod stream;
 mod sync;
-mod traces;
-mod unblock;
-mod waiting;
+mod target_holds;
+mod wait_queue;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-pub use self::boot::Start;
-pub use self::clock::Clock;
-pub use self::cluster::{BusInput, ClusterMember, ClusterSpec, ClusterSurvey, Packets, Way};
-pub use self::info::{ReplicaSurvey, ReplicationSurvey};
-pub(crate) use self::interest::Interests;
-pub use self::interface::{Chance, ConnSlot, Effect, Input, LinkNo, Turn};
-pub use self::module::{Module, ModuleContext, Outcome};
+pub use self::boot::StartMode;
+pub(crate) use self::client_index::ClientIndex;
+pub use self::clock::HostClock;
+pub use self::cluster::{BusDirection, BusInput, ClusterInfo, ClusterMember, ClusterSpec, Packets};
+pub use self::info::{ReplicaInfo, ReplicationInfo};
+pub use self::interface::{ConnSlot, Effect, Input, LinkNo, RandomSource, Turn};
+pub use self::module::{CallOutcome, Module, ModuleContext};
 pub use self::payloads::Payloads;
 pub use self::snapshots::Snapshots;
 
 use self::boot::Disk;
-use self::client::{Blocked, Client};
+use self::client::{Blocked, ServerClient};
 use self::cluster::Cluster;
-use self::handshake::PrimaryLink;
-use self::hold::Hold;
 use self::info::RunId;
 use self::loading::Loading;
+use self::primary_link::PrimaryLink;
 use self::replicas::{Backlog, Replica};
 use self::shutdown::ShuttingDown;
-use self::waiting::{BlockedLine, Line};
-use super::address::{Addr, NodeId};
-use super::command::Command;
-use super::config::Config;
-use super::data::Data;
-use super::dropped::DroppedWrites;
-use super::epoch::Epoch;
-use super::message::{FailoverState, Message, Reply, Request, Tag};
-use super::note::Note;
-use super::pause::{PauseTable, Release};
-use super::replication::{ReplId, StreamEntry};
+use self::target_holds::Hold;
+use self::wait_queue::{BlockedQueue, WaitQueue};
+use crate::valkey::pause::{PauseEffect, PausePurpose, PauseTable, PausedActions};
+use crate::valkey::{
+    Addr, Belief, Command, Config, Dataset, DroppedWrites, Epoch, FailoverEnd, FailoverState,
+    LinkState, Message, NodeId, ReplId, Reply, Request, Role, ServerEvent, SlotClaim, StreamEntry,
+    Tag,
+};
 use rebound_engine::{Duration, Time, memory, prefetch};
 use rebound_net::HostId;
 
-/// How far ahead a long turn prefetches the connections of its requests.
+/// The prefetch distance for connection state in a long turn, in requests.
 const REQUESTS_AHEAD: usize = 8;
 
 /// A primary or a replica.
@@ -103,23 +92,23 @@ pub struct Server {
     /// The epoch that redirects carry (epoch-redirect).
     redirect_epoch: Epoch,
     pause: PauseTable,
-    clients: Vec<Client>,
+    clients: Vec<ServerClient>,
     free: Vec<u32>,
     /// `postponed_clients`, first in first out.
-    postponed: Line,
+    postponed: WaitQueue,
     /// `unblocked_clients`, first in first out.
-    unblocked: Line,
+    unblocked: WaitQueue,
     /// Clients in a blocking command.
-    blocked: BlockedLine,
+    blocked: BlockedQueue,
     /// Subscribers, by channel.
-    subscribers: Interests,
+    subscribers: ClientIndex,
     /// Clients in `WATCH`, by key.
-    watched: Interests,
+    watched: ClientIndex,
     /// Clients blocked in a module command, by each of its keys.
-    awaited: Interests,
+    module_waiters: ClientIndex,
     /// `ready_keys`: lists and streams that have grown while clients may be waiting for them.
     ready_keys: Vec<u32>,
-    data: Data,
+    data: Dataset,
     disk: Disk,
     loading: Option<Loading>,
     /// A `SHUTDOWN` that is waiting for replicas.
@@ -129,15 +118,15 @@ pub struct Server {
     /// Replication stream entries that a pause of this node holds back, in order.
     held_stream: VecDeque<super::replication::StreamEntry>,
     /// `get_ack_from_replicas`
-    getack_wanted: bool,
+    getack_pending: bool,
     /// `cronloops`
     cron_loops: u64,
     /// `replication_cron_loops`
     replication_cron_loops: u64,
     next_cron: Time,
-    clock: Clock,
+    clock: HostClock,
     /// The next client that `clientsCron` visits.
-    clients_cron_place: usize,
+    clients_cron_cursor: usize,
     inbox: Vec<Input>,
     /// Connections to close and free at the end of this turn.
     closing: Vec<ConnSlot>,
@@ -147,10 +136,10 @@ pub struct Server {
     stalled: Duration,
     run_id: RunId,
     /// The number of replication IDs that this node has generated.
-    replids_made: u32,
+    replid_count: u32,
     /// The number of messages published on this node in the run.
     published: u32,
-    dropped: DroppedWrites,
+    dropped: Vec<DroppedWrites>,
 }
 
 impl Server {
@@ -175,33 +164,33 @@ impl Server {
             pause: PauseTable::default(),
             clients: Vec::new(),
             free: Vec::new(),
-            postponed: Line::default(),
-            unblocked: Line::default(),
-            blocked: BlockedLine::default(),
-            subscribers: Interests::default(),
-            watched: Interests::default(),
-            awaited: Interests::default(),
+            postponed: WaitQueue::default(),
+            unblocked: WaitQueue::default(),
+            blocked: BlockedQueue::default(),
+            subscribers: ClientIndex::default(),
+            watched: ClientIndex::default(),
+            module_waiters: ClientIndex::default(),
             ready_keys: Vec::new(),
-            data: Data::default(),
+            data: Dataset::default(),
             disk: Disk::default(),
             loading: None,
             shutdown: None,
             unaccepted: VecDeque::new(),
             held_stream: VecDeque::new(),
-            getack_wanted: false,
+            getack_pending: false,
             cron_loops: 0,
             replication_cron_loops: 0,
             next_cron: Time::ZERO,
-            clock: Clock::default(),
-            clients_cron_place: 0,
+            clock: HostClock::default(),
+            clients_cron_cursor: 0,
             inbox: Vec::new(),
             closing: Vec::new(),
             handled: 0,
             stalled: Duration::ZERO,
             run_id: RunId::default(),
-            replids_made: 0,
+            replid_count: 0,
             published: 0,
-            dropped: DroppedWrites::default(),
+            dropped: Vec::new(),
         }
     }
 
@@ -209,8 +198,8 @@ impl Server {
     pub fn in_cluster(node: NodeId, spec: Arc<ClusterSpec>) -> Server {
         let mut server = Server::new(node);
         if spec.slots_move {
-            server.data.keep_writes_by_key();
-            server.disk.data.keep_writes_by_key();
+            server.data.track_writes_by_key();
+            server.disk.data.track_writes_by_key();
         }
         server.cluster = Some(Box::new(Cluster::new(node, spec)));
         server
@@ -234,7 +223,7 @@ impl Server {
             self.clients[index as usize].open(peer);
             return ConnSlot(index);
         }
-        let mut client = Client::default();
+        let mut client = ServerClient::default();
         client.open(peer);
         self.clients.push(client);
         ConnSlot((self.clients.len() - 1) as u32)
@@ -265,10 +254,10 @@ impl Server {
         let stream = self.backlog.len() + self.held_stream.len();
         self.data.memory()
             + self.disk.data.memory()
-            + self.dropped.memory()
+            + DroppedWrites::memory(&self.dropped)
             + memory::of_list::<StreamEntry>(stream)
             + memory::of_list::<Input>(self.inbox.len())
-            + memory::of_list::<Client>(self.clients.len())
+            + memory::of_list::<ServerClient>(self.clients.len())
             + memory::of_list::<ConnSlot>(waiting + self.subscribers.len() + self.watched.len())
     }
 
@@ -298,7 +287,7 @@ impl Server {
     /// Runs one turn of the event loop, and returns its duration.
     #[inline]
     pub fn turn(&mut self, turn: &mut Turn<'_>) -> Duration {
-        let before = self.history();
+        let before = self.stream_position();
         self.handled = 0;
         for index in 0..self.inbox.len() {
             if let Input::Request(slot, request) = self.inbox[index] {
@@ -318,13 +307,13 @@ impl Server {
     /// duration. `epoll_wait` fails with `EINTR`, so `aeProcessEvents` (8.0.1, ae.c) runs the
     /// timers before it reads any input.
     pub fn turn_without_input(&mut self, turn: &mut Turn<'_>) -> Duration {
-        let before = self.history();
+        let before = self.stream_position();
         self.handled = 0;
         self.finish_turn(before, turn)
     }
 
     #[inline(always)]
-    fn finish_turn(&mut self, before: invariants::History, turn: &mut Turn<'_>) -> Duration {
+    fn finish_turn(&mut self, before: invariants::StreamPosition, turn: &mut Turn<'_>) -> Duration {
         self.time_events(turn);
         self.before_sleep(turn);
         self.assert_invariants(before, turn.now);
@@ -401,7 +390,7 @@ impl Server {
         if !self.blocked.is_empty() || !self.unblocked.is_empty() {
             self.blocked_before_sleep(turn);
         }
-        if self.getack_wanted && !self.pause.replicas() {
+        if self.getack_pending && !self.pause.replicas() {
             self.send_getack();
         }
         if self.failover.state != FailoverState::NoFailover {
@@ -438,12 +427,12 @@ impl Server {
         let client = &mut self.clients[slot.0 as usize];
         match std::mem::take(&mut client.blocked) {
             Blocked::No => {}
-            Blocked::Postponed(_) => self.postponed.leave(client.place),
-            Blocked::Released(_) => self.unblocked.leave(client.place),
+            Blocked::Postponed(_) => self.postponed.remove(client.ticket),
+            Blocked::Released(_) => self.unblocked.remove(client.ticket),
             blocked @ (Blocked::List { .. } | Blocked::Stream { .. } | Blocked::Wait { .. }) => {
-                self.blocked.leave(client.place, blocked);
+                self.blocked.remove(client.ticket, blocked);
                 if client.blocked_call.take().is_some() {
-                    self.awaited.forget(slot);
+                    self.module_waiters.remove(slot);
                 }
             }
         }
@@ -453,10 +442,10 @@ impl Server {
         self.stop_waiting(slot);
         let client = &mut self.clients[slot.0 as usize];
         if client.subscriptions > 0 {
-            self.subscribers.forget(slot);
+            self.subscribers.remove(slot);
         }
         if client.watches {
-            self.watched.forget(slot);
+            self.watched.remove(slot);
         }
         client.close();
         self.free.push(slot.0);
@@ -469,22 +458,37 @@ impl Server {
             .push(Effect::Send(slot, Message::Reply { tag, reply }));
     }
 
+    /// `pauseActions` with `PAUSE_ACTIONS_CLIENT_WRITE_SET`.
+    fn pause_writes(&mut self, purpose: PausePurpose, until: Time, turn: &mut Turn<'_>) {
+        let release = self
+            .pause
+            .pause(turn.now, purpose, until, PausedActions::WRITE_SET);
+        self.release(release, turn);
+    }
+
+    /// `unpauseActions`
+    fn unpause(&mut self, purpose: PausePurpose, turn: &mut Turn<'_>) {
+        let release = self.pause.unpause(turn.now, purpose);
+        self.release(release, turn);
+    }
+
     /// `unblockPostponedClients` (8.0.1, networking.c:4508), if the pause table's verdict allows
     /// it. All postponed commands run again in this turn's `beforeSleep`, in FIFO order.
-    fn release(&mut self, release: Release, turn: &mut Turn<'_>) {
+    fn release(&mut self, release: PauseEffect, turn: &mut Turn<'_>) {
         match release {
-            Release::Keep => {}
-            Release::Postponed => {
+            PauseEffect::Keep => {}
+            PauseEffect::Postponed => {
                 self.apply_held_stream(turn);
                 if self.postponed.is_empty() {
                     return;
                 }
                 let commands = self.postponed.len() as u32;
-                turn.effects.push(Effect::Note(Note::Released { commands }));
+                turn.effects
+                    .push(Effect::Note(ServerEvent::Released { commands }));
                 while let Some(slot) = self.postponed.pop() {
                     let client = &mut self.clients[slot.0 as usize];
                     client.unpostpone();
-                    client.place = self.unblocked.join(slot);
+                    client.ticket = self.unblocked.push(slot);
                 }
             }
         }
@@ -513,5 +517,72 @@ impl Server {
     /// Returns the replication ID and the second replication ID.
     pub fn replids(&self) -> (ReplId, Option<ReplId>) {
         (self.replid, self.replid2)
+    }
+
+    /// Returns the node's role, failover state and link state.
+    #[inline]
+    pub fn replication_status(&self) -> Belief {
+        Belief {
+            role: if self.primary.is_some() {
+                Role::Replica
+            } else {
+                Role::Primary
+            },
+            failover: self.failover.state,
+            link: if self.primary.is_some() {
+                self.link.state()
+            } else {
+                LinkState::None
+            },
+        }
+    }
+
+    /// Returns the slots and epoch that the node advertises, in cluster mode.
+    pub fn claim(&self) -> Option<SlotClaim> {
+        self.cluster.as_ref().map(|cluster| cluster.claim())
+    }
+
+    pub(super) fn trace_role(&self, turn: &mut Turn<'_>) {
+        let belief = self.replication_status();
+        turn.effects.push(Effect::Note(ServerEvent::Role {
+            role: belief.role,
+            primary: self.primary,
+            link: belief.link,
+            replid: self.replid,
+            offset: self.offset,
+            claim: self.claim(),
+        }));
+    }
+
+    pub(super) fn trace_failover(&self, how: FailoverEnd, turn: &mut Turn<'_>) {
+        turn.effects.push(Effect::Note(ServerEvent::Failover {
+            state: self.failover.state,
+            target: self.failover.target,
+            how,
+        }));
+    }
+
+    /// Clears state that no rule will read again, so that the model checker can merge equivalent
+    /// servers.
+    ///
+    /// This resets the idle time of every connection, so it is valid only for searches that span
+    /// less than `repl-timeout`.
+    pub fn canonicalize(&mut self, now: Time, config: &Config) {
+        self.free.sort_unstable_by(|one, other| other.cmp(one));
+        self.dropped.clear();
+        for queue in [&mut self.postponed, &mut self.unblocked] {
+            queue.reset_tickets();
+        }
+        if self.cluster.is_none() && config.timeout == Duration::ZERO {
+            for client in &mut self.clients {
+                client.last_interaction = None;
+            }
+        }
+        if config.min_replicas_to_write == 0 {
+            for replica in &mut self.replicas {
+                replica.acked_at = now;
+            }
+        }
+        self.link.last_io = now;
     }
 }

@@ -8,19 +8,12 @@
 use super::client::Blocked;
 use super::execute::deadline;
 use super::keys::milliseconds;
-use super::{ClusterSurvey, ConnSlot, ReplicationSurvey, Server, Turn};
-use crate::sentinel::EVENTS;
-use crate::valkey::address::NodeId;
-use crate::valkey::behaviour::Behaviour;
-use crate::valkey::command::{CallId, Command};
-use crate::valkey::config::Config;
-use crate::valkey::data::Value;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::gate::Gate;
-use crate::valkey::message::{Reply, Request, Tag, TopologyId, WriteId};
-use crate::valkey::note::GateVerdict;
-use crate::valkey::replication::{MessageId, ReplOp};
-use crate::valkey::topology::TopologyRange;
+use super::{ClusterInfo, ConnSlot, ReplicationInfo, Server, Turn};
+use crate::valkey::sentinel_messages::EVENTS;
+use crate::valkey::{
+    Behaviour, CallId, Command, Config, ErrorKind, Gate, GateVerdict, MessageId, NodeId, ReplOp,
+    Reply, Request, Tag, TopologyId, TopologyRange, Value, WriteId,
+};
 
 /// An implementation of the commands of real clients.
 pub trait Module {
@@ -32,13 +25,13 @@ pub trait Module {
     fn refuses(&mut self, call: CallId, node: &mut ModuleContext<'_, '_>) -> Option<ErrorKind>;
 
     /// Executes a request that has passed the gates.
-    fn call(&mut self, call: CallId, node: &mut ModuleContext<'_, '_>) -> Outcome;
+    fn call(&mut self, call: CallId, node: &mut ModuleContext<'_, '_>) -> CallOutcome;
 }
 
 /// The result of a module command. It must be a reply unless the command [may
 /// block](ModuleContext::may_block).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum CallOutcome {
     /// The command completed with this reply.
     Reply(Reply),
     /// The command blocks, and is called again when one of the keys is
@@ -142,7 +135,7 @@ impl ModuleContext<'_, '_> {
         if subscriber {
             self.server.subscribers.add(self.slot, EVENTS);
         } else {
-            self.server.subscribers.forget(self.slot);
+            self.server.subscribers.remove(self.slot);
         }
     }
 
@@ -154,13 +147,13 @@ impl ModuleContext<'_, '_> {
     }
 
     /// Returns the state that `INFO` and `ROLE` report.
-    pub fn replication(&self) -> ReplicationSurvey {
-        self.server.replication_survey(self.turn)
+    pub fn replication(&self) -> ReplicationInfo {
+        self.server.replication_info(self.turn)
     }
 
     /// Returns the state that `CLUSTER NODES` reports, or `None` on a standalone server.
-    pub fn cluster(&self) -> Option<ClusterSurvey> {
-        self.server.cluster_survey(self.turn)
+    pub fn cluster(&self) -> Option<ClusterInfo> {
+        self.server.cluster_info(self.turn)
     }
 
     /// Returns the contents of a `CLUSTER SLOTS` reply.
@@ -184,7 +177,8 @@ impl Turn<'_> {
 impl Server {
     fn with_module<R>(
         &mut self,
-        (slot, may_block): (ConnSlot, bool),
+        slot: ConnSlot,
+        may_block: bool,
         turn: &mut Turn<'_>,
         act: impl FnOnce(&mut dyn Module, &mut ModuleContext<'_, '_>) -> R,
     ) -> R {
@@ -203,16 +197,14 @@ impl Server {
     /// `commandCheckExistence`, `commandCheckArity` and `authRequired` (8.0.1, server.c), the first
     /// checks of `processCommand`. Returns whether they rejected the request.
     #[cold]
-    pub(super) fn module_refuses(
+    pub(super) fn reject_module_command(
         &mut self,
         slot: ConnSlot,
         request: Request,
         call: CallId,
         turn: &mut Turn<'_>,
     ) -> bool {
-        let error = self.with_module((slot, false), turn, |module, node| {
-            module.refuses(call, node)
-        });
+        let error = self.with_module(slot, false, turn, |module, node| module.refuses(call, node));
         let Some(error) = error else { return false };
         let gate = if error == ErrorKind::NoAuth {
             Gate::Authentication
@@ -220,9 +212,9 @@ impl Server {
             Gate::UnknownCommand
         };
         let (kind, verdict) = (request.command.kind(), GateVerdict::Rejected(gate, error));
-        self.trace_gate(slot, (request.tag, kind), verdict, turn);
-        self.forget_asking(slot, kind, verdict);
-        self.spoil(slot, kind);
+        self.trace_gate(slot, request.tag, kind, verdict, turn);
+        self.reset_asking(slot, kind, verdict);
+        self.flag_transaction(slot, kind);
         self.reply(slot, request.tag, Reply::Error(error), turn);
         true
     }
@@ -237,10 +229,10 @@ impl Server {
         call: CallId,
         turn: &mut Turn<'_>,
     ) -> Option<Reply> {
-        match self.with_module((slot, true), turn, |module, node| module.call(call, node)) {
-            Outcome::Reply(reply) => return Some(reply),
-            Outcome::Execute(command) => self.execute(slot, tag, command, turn),
-            Outcome::Block { keys, timeout_ms } => {
+        match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
+            CallOutcome::Reply(reply) => return Some(reply),
+            CallOutcome::Execute(command) => self.execute(slot, tag, command, turn),
+            CallOutcome::Block { keys, timeout_ms } => {
                 let blocked = Blocked::List {
                     tag,
                     key: keys[0],
@@ -250,7 +242,7 @@ impl Server {
                 self.block(slot, blocked);
                 self.clients[slot.0 as usize].blocked_call = Some(call);
                 for key in keys {
-                    self.awaited.add(slot, key);
+                    self.module_waiters.add(slot, key);
                 }
             }
         }
@@ -265,9 +257,9 @@ impl Server {
         call: CallId,
         turn: &mut Turn<'_>,
     ) -> Reply {
-        match self.with_module((slot, false), turn, |module, node| module.call(call, node)) {
-            Outcome::Reply(reply) => reply,
-            Outcome::Block { .. } | Outcome::Execute(_) => unreachable!("it may not block"),
+        match self.with_module(slot, false, turn, |module, node| module.call(call, node)) {
+            CallOutcome::Reply(reply) => reply,
+            CallOutcome::Block { .. } | CallOutcome::Execute(_) => unreachable!("it may not block"),
         }
     }
 
@@ -275,7 +267,7 @@ impl Server {
     /// FIFO order, until one blocks again.
     pub(super) fn serve_module_calls(&mut self, key: u32, turn: &mut Turn<'_>) {
         loop {
-            let Some(slot) = self.awaited.of(key).next() else {
+            let Some(slot) = self.module_waiters.of(key).next() else {
                 return;
             };
             let client = &self.clients[slot.0 as usize];
@@ -283,9 +275,9 @@ impl Server {
             else {
                 unreachable!("whoever awaits a key is blocked");
             };
-            match self.with_module((slot, true), turn, |module, node| module.call(call, node)) {
-                Outcome::Reply(reply) => self.unblock(slot, tag, reply, turn),
-                Outcome::Block { .. } | Outcome::Execute(_) => return,
+            match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
+                CallOutcome::Reply(reply) => self.unblock(slot, tag, reply, turn),
+                CallOutcome::Block { .. } | CallOutcome::Execute(_) => return,
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Side tables for message payloads, and the constructor of [`Turn`].
 
-use super::{Chance, Effect, Packets, Snapshots, Turn};
-use crate::valkey::{AddressBook, Behaviour, Config, ElementLog, ParticularsLog, Topologies};
+use super::{Effect, Packets, RandomSource, Snapshots, Turn};
+use crate::valkey::{AddressBook, Behaviour, Config, ElementLog, InfoFieldsLog, Topologies};
 use rebound_engine::Time;
 
 /// The variable-size payloads of a run's messages.
@@ -20,7 +20,7 @@ pub struct Payloads {
     /// Replies to `CLUSTER SLOTS`.
     pub topologies: Topologies,
     /// Fields of replies to `INFO`.
-    pub particulars: ParticularsLog,
+    pub particulars: InfoFieldsLog,
 }
 
 impl Payloads {
@@ -34,7 +34,7 @@ impl Payloads {
         config: &'a mut Config,
         behaviour: &'static Behaviour,
         addresses: &'a AddressBook,
-        chance: &'a mut dyn Chance,
+        chance: &'a mut dyn RandomSource,
         effects: &'a mut Vec<Effect>,
     ) -> Turn<'a> {
         Turn {

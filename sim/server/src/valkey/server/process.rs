@@ -1,26 +1,21 @@
 //! `processCommand`: a command passes the gates of the node's behaviour, in their order.
 
 use super::client::Blocked;
-use super::hold::Hold;
 use super::loading::loading_error;
+use super::target_holds::Hold;
 use super::{ConnSlot, Effect, Server, Turn};
-use crate::valkey::address::AddressBook;
-use crate::valkey::behaviour::{RedirectInMulti, WhileInProgress, Wording};
-use crate::valkey::command::Command;
-use crate::valkey::command_table::{CommandKind, Flags};
-use crate::valkey::defect::Defect;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::gate::Gate;
-use crate::valkey::message::{FailoverState, LinkState, Reply, Request, Tag};
-use crate::valkey::note::{GateVerdict, Note};
+use crate::valkey::{
+    AddressBook, Command, CommandKind, Defect, ErrorKind, ErrorWording, FailoverState, Flags, Gate,
+    GateVerdict, LinkState, RedirectInMulti, Reply, Request, ServerEvent, Tag, WhileInProgress,
+};
 
 /// A single gate's decision on a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Answer {
+enum GateDecision {
     Pass,
     Redirect,
     /// Cluster mode: the decision depends on the command's keys.
-    AskCluster,
+    RouteByKeys,
     Postpone,
     Reject(ErrorKind),
 }
@@ -43,7 +38,7 @@ impl Server {
 
     /// `processPendingCommandAndInputBuffer`: processes queued requests after a client is
     /// unblocked.
-    pub(super) fn read_on(&mut self, slot: ConnSlot, turn: &mut Turn<'_>) {
+    pub(super) fn process_pending_input(&mut self, slot: ConnSlot, turn: &mut Turn<'_>) {
         loop {
             let client = &mut self.clients[slot.0 as usize];
             if client.is_waiting() || client.closing || !client.is_open() {
@@ -66,20 +61,20 @@ impl Server {
     ) {
         self.handled += 1;
         if let Command::Module(_, call) = request.command
-            && self.module_refuses(slot, request, call, turn)
+            && self.reject_module_command(slot, request, call, turn)
         {
             return;
         }
         let kind = request.command.kind();
         let flags = self.effective_flags(slot, kind, turn);
-        let verdict = match self.concerned_gates(slot, (kind, flags), turn) {
+        let verdict = match self.active_gates(slot, kind, flags, turn) {
             0 => Some(GateVerdict::Passed),
-            concerned => self.verdict(concerned, slot, &request, (kind, flags), turn),
+            active => self.verdict(active, slot, &request, kind, flags, turn),
         };
         let Some(verdict) = verdict else { return };
-        self.trace_gate(slot, (request.tag, kind), verdict, turn);
+        self.trace_gate(slot, request.tag, kind, verdict, turn);
         if self.cluster.is_some() {
-            self.forget_asking(slot, kind, verdict);
+            self.reset_asking(slot, kind, verdict);
         }
         match verdict {
             GateVerdict::Passed => {
@@ -102,7 +97,7 @@ impl Server {
                 }
             }
             GateVerdict::Redirected(_, to) => {
-                self.redirect_spoils(slot, kind, turn);
+                self.apply_redirect_to_transaction(slot, kind, turn);
                 let redirect = self.redirect_to(to, turn);
                 self.reply(slot, request.tag, redirect, turn);
             }
@@ -110,7 +105,7 @@ impl Server {
                 // `blockPostponeClient` (8.0.1, blocked.c:613): at the end of the list.
                 let client = &mut self.clients[slot.0 as usize];
                 client.blocked = Blocked::Postponed(request);
-                client.place = self.postponed.join(slot);
+                client.ticket = self.postponed.push(slot);
             }
             GateVerdict::Rejected(_, error) => {
                 let error = self.reject(slot, kind, error);
@@ -125,58 +120,62 @@ impl Server {
     /// irrelevant. Evaluating each gate by name is much faster than walking the behaviour's list.
     /// `verdict` evaluates the few set bits again, which spares this path from storing decisions.
     #[inline(always)]
-    fn concerned_gates(
+    fn active_gates(
         &self,
         slot: ConnSlot,
-        command: (CommandKind, Flags),
+        kind: CommandKind,
+        flags: Flags,
         turn: &Turn<'_>,
     ) -> u16 {
-        let mut concerned = 0;
-        macro_rules! ask {
+        let mut active = 0;
+        macro_rules! evaluate_gate {
             ($($gate:ident)*) => {
                 // This pattern fails to compile if a gate is missing from the list.
                 const _: fn(Gate) = |($(Gate::$gate)|*)| {};
-                $(if self.ask(Gate::$gate, slot, command, turn) != Answer::Pass {
-                    concerned |= bit(Gate::$gate);
+                $(if self.evaluate_gate(Gate::$gate, slot, kind, flags, turn) != GateDecision::Pass {
+                    active |= bit(Gate::$gate);
                 })*
             };
         }
-        ask!(UnknownCommand Authentication NoMulti ClusterRedirect StandaloneRedirect MinReplicas
+        evaluate_gate!(UnknownCommand Authentication NoMulti ClusterRedirect StandaloneRedirect MinReplicas
              ReadOnlyReplica PubSubContext StaleData Loading ClientPause);
-        concerned
+        active
     }
 
-    /// Returns the verdict of the first gate in `concerned`, in the behaviour's order, that stops
+    /// Returns the verdict of the first gate in `active`, in the behaviour's order, that stops
     /// the command. Returns `None` if the cluster gate stopped it, since that gate sends its own
     /// reply.
     #[inline(never)]
     fn verdict(
         &mut self,
-        mut concerned: u16,
+        mut active: u16,
         slot: ConnSlot,
         request: &Request,
-        (kind, flags): (CommandKind, Flags),
+        kind: CommandKind,
+        flags: Flags,
         turn: &mut Turn<'_>,
     ) -> Option<GateVerdict> {
         let mut gates = turn.behaviour.gates.iter().copied();
-        while concerned != 0
-            && let Some(gate) = gates.find(|gate| concerned & bit(*gate) != 0)
+        while active != 0
+            && let Some(gate) = gates.find(|gate| active & bit(*gate) != 0)
         {
-            concerned &= !bit(gate);
-            return Some(match self.ask(gate, slot, (kind, flags), turn) {
-                Answer::AskCluster if self.sent_elsewhere(slot, *request, flags, turn) => {
+            active &= !bit(gate);
+            return Some(match self.evaluate_gate(gate, slot, kind, flags, turn) {
+                GateDecision::RouteByKeys
+                    if self.redirect_in_cluster(slot, *request, flags, turn) =>
+                {
                     return None;
                 }
-                Answer::Pass | Answer::AskCluster => continue,
-                Answer::Redirect => match self.primary {
+                GateDecision::Pass | GateDecision::RouteByKeys => continue,
+                GateDecision::Redirect => match self.primary {
                     Some(_) if turn.has(Defect::RedirectsToItself) => {
                         GateVerdict::Redirected(gate, AddressBook::of(self.node))
                     }
                     Some(primary) => GateVerdict::Redirected(gate, primary),
                     None => continue,
                 },
-                Answer::Postpone => GateVerdict::Postponed(gate),
-                Answer::Reject(error) => GateVerdict::Rejected(gate, error),
+                GateDecision::Postpone => GateVerdict::Postponed(gate),
+                GateDecision::Reject(error) => GateVerdict::Rejected(gate, error),
             });
         }
         Some(GateVerdict::Passed)
@@ -204,18 +203,19 @@ impl Server {
 
     /// Evaluates one gate.
     #[inline(always)]
-    fn ask(
+    fn evaluate_gate(
         &self,
         gate: Gate,
         slot: ConnSlot,
-        (kind, flags): (CommandKind, Flags),
+        kind: CommandKind,
+        flags: Flags,
         turn: &Turn<'_>,
-    ) -> Answer {
+    ) -> GateDecision {
         let client = &self.clients[slot.0 as usize];
         match gate {
             Gate::ClusterRedirect => {
                 if self.cluster.is_some() {
-                    return Answer::AskCluster;
+                    return GateDecision::RouteByKeys;
                 }
             }
             Gate::Authentication => {
@@ -224,12 +224,12 @@ impl Server {
                     && !client.authenticated
                     && matches!(kind, CommandKind::ReplConf | CommandKind::Psync)
                 {
-                    return Answer::Reject(ErrorKind::NoAuth);
+                    return GateDecision::Reject(ErrorKind::NoAuth);
                 }
             }
             Gate::UnknownCommand => {
-                if let Some(error) = unknown(kind) {
-                    return Answer::Reject(error);
+                if let Some(error) = unknown_command_error(kind) {
+                    return GateDecision::Reject(error);
                 }
             }
             Gate::NoMulti => {
@@ -248,7 +248,7 @@ impl Server {
                     && self.primary.is_none()
                     && self.good_replicas(turn) < turn.config.min_replicas_to_write
                 {
-                    return Answer::Reject(ErrorKind::NoReplicas);
+                    return GateDecision::Reject(ErrorKind::NoReplicas);
                 }
             }
             Gate::ReadOnlyReplica => {
@@ -256,16 +256,17 @@ impl Server {
                     && self.primary.is_some()
                     && turn.config.replica_read_only
                 {
-                    return Answer::Reject(ErrorKind::ReadOnly);
+                    return GateDecision::Reject(ErrorKind::ReadOnly);
                 }
             }
             Gate::PubSubContext => {
                 if client.subscriptions > 0 && !client.resp3 && !flags.any(Flags::PUBSUB) {
-                    return Answer::Reject(match turn.behaviour.wording {
-                        Wording::V6_2 => ErrorKind::SubscriberContextUnsharded,
-                        Wording::V7_2 | Wording::V8 | Wording::V9_0 | Wording::V9_1 => {
-                            ErrorKind::SubscriberContext
-                        }
+                    return GateDecision::Reject(match turn.behaviour.wording {
+                        ErrorWording::V6_2 => ErrorKind::SubscriberContextUnsharded,
+                        ErrorWording::V7_2
+                        | ErrorWording::V8
+                        | ErrorWording::V9_0
+                        | ErrorWording::V9_1 => ErrorKind::SubscriberContext,
                     });
                 }
             }
@@ -275,12 +276,12 @@ impl Server {
                     && self.link.state() != LinkState::Up
                     && !flags.any(Flags::STALE)
                 {
-                    return Answer::Reject(ErrorKind::MasterDown);
+                    return GateDecision::Reject(ErrorKind::MasterDown);
                 }
             }
             Gate::Loading => {
                 if self.loading.is_some() && !flags.any(Flags::LOADING) {
-                    return Answer::Reject(loading_error(turn.behaviour.wording));
+                    return GateDecision::Reject(loading_error(turn.behaviour.wording));
                 }
             }
             Gate::ClientPause => {
@@ -290,56 +291,61 @@ impl Server {
                         || (self.pause.writes()
                             && flags.any(Flags::WRITE.with(Flags::MAY_REPLICATE))))
                 {
-                    return Answer::Postpone;
+                    return GateDecision::Postpone;
                 }
             }
         }
-        Answer::Pass
+        GateDecision::Pass
     }
 
     /// Evaluates the redirect gate on a replica, for a client with the capability. Valkey ignores
     /// the link, the pause, and whether `primary_host` really is a primary.
     #[inline]
-    fn redirect(&self, flags: Flags, readonly: bool, turn: &Turn<'_>) -> Answer {
+    fn redirect(&self, flags: Flags, readonly: bool, turn: &Turn<'_>) -> GateDecision {
         if self.cluster.is_some() {
             // The cluster gate has already redirected commands with keys.
             let by_data = flags.any(Flags::WRITE.with(Flags::READ));
             return if turn.behaviour.cluster.keyless_redirect && by_data && !readonly {
-                Answer::Redirect
+                GateDecision::Redirect
             } else {
-                Answer::Pass
+                GateDecision::Pass
             };
         }
         let served = readonly && !turn.has(Defect::ReadersRedirected);
         if !flags.any(Flags::WRITE) && (served || !flags.any(Flags::READ)) {
-            return Answer::Pass;
+            return GateDecision::Pass;
         }
         if self.failover.state != FailoverState::InProgress {
             // Only under target-holds does a target know of the failover.
             return match self.hold {
-                Hold::Nothing => Answer::Redirect,
-                Hold::Redirects => Answer::Postpone,
+                Hold::Nothing => GateDecision::Redirect,
+                Hold::Redirects => GateDecision::Postpone,
             };
         }
         match turn.behaviour.while_in_progress {
-            WhileInProgress::Redirect => Answer::Redirect,
-            WhileInProgress::FallThrough => Answer::Pass,
-            WhileInProgress::Postpone => Answer::Postpone,
+            WhileInProgress::Redirect => GateDecision::Redirect,
+            WhileInProgress::FallThrough => GateDecision::Pass,
+            WhileInProgress::Postpone => GateDecision::Postpone,
         }
     }
 
     /// Applies a redirect to the client's transaction. 8.0.0-rc1 leaves it untouched; PR 895 is
     /// [`RedirectInMulti::Spoil`].
-    fn redirect_spoils(&mut self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) {
+    fn apply_redirect_to_transaction(
+        &mut self,
+        slot: ConnSlot,
+        kind: CommandKind,
+        turn: &Turn<'_>,
+    ) {
         match turn.behaviour.redirect_in_multi {
             RedirectInMulti::LeaveUntouched => {}
-            RedirectInMulti::Spoil => self.spoil(slot, kind),
+            RedirectInMulti::Spoil => self.flag_transaction(slot, kind),
         }
     }
 
     /// `flagTransaction`: makes a later EXEC abort. If the command is EXEC itself, this discards
     /// the transaction.
-    pub(super) fn spoil(&mut self, slot: ConnSlot, kind: CommandKind) {
+    pub(super) fn flag_transaction(&mut self, slot: ConnSlot, kind: CommandKind) {
         let client = &mut self.clients[slot.0 as usize];
         if kind == CommandKind::Exec {
             self.discard_transaction(slot);
@@ -350,12 +356,7 @@ impl Server {
 
     /// `resetClient`: ASKING lasts for the next command, or for a whole transaction.
     #[cold]
-    pub(super) fn forget_asking(
-        &mut self,
-        slot: ConnSlot,
-        kind: CommandKind,
-        verdict: GateVerdict,
-    ) {
+    pub(super) fn reset_asking(&mut self, slot: ConnSlot, kind: CommandKind, verdict: GateVerdict) {
         let postponed = matches!(verdict, GateVerdict::Postponed(_));
         let client = &mut self.clients[slot.0 as usize];
         if !postponed && !client.in_multi && kind != CommandKind::Asking {
@@ -381,7 +382,8 @@ impl Server {
     pub(super) fn trace_gate(
         &self,
         slot: ConnSlot,
-        (tag, command): (Tag, CommandKind),
+        tag: Tag,
+        command: CommandKind,
         verdict: GateVerdict,
         turn: &mut Turn<'_>,
     ) {
@@ -392,12 +394,12 @@ impl Server {
         else {
             return;
         };
-        turn.effects.push(Effect::Note(Note::Gate {
+        turn.effects.push(Effect::Note(ServerEvent::Gate {
             peer,
             number: tag.part_of(),
             command,
             verdict,
-            belief: self.belief(),
+            belief: self.replication_status(),
         }));
     }
 }
@@ -409,7 +411,7 @@ const fn bit(gate: Gate) -> u16 {
 }
 
 /// Returns the error for a script command that 6.2 lacks. It has only `EVAL`.
-fn unknown(kind: CommandKind) -> Option<ErrorKind> {
+fn unknown_command_error(kind: CommandKind) -> Option<ErrorKind> {
     let errors = [
         (CommandKind::EvalRo, ErrorKind::UnknownEvalRo),
         (CommandKind::FCall, ErrorKind::UnknownFCall),
@@ -422,13 +424,13 @@ fn unknown(kind: CommandKind) -> Option<ErrorKind> {
 
 /// Evaluates the gate for a `NO_MULTI` command inside MULTI. 9.0 names the command in the error. Up
 /// to 7.2, MULTI and WATCH pass and return their own errors.
-fn no_multi(kind: CommandKind, turn: &Turn<'_>) -> Answer {
+fn no_multi(kind: CommandKind, turn: &Turn<'_>) -> GateDecision {
     let (multi, watch) = (kind == CommandKind::Multi, kind == CommandKind::Watch);
-    Answer::Reject(match turn.behaviour.wording {
-        Wording::V6_2 | Wording::V7_2 if multi || watch => return Answer::Pass,
-        Wording::V6_2 | Wording::V7_2 | Wording::V8 => ErrorKind::NotInTransaction,
-        Wording::V9_0 | Wording::V9_1 if multi => ErrorKind::MultiInTransaction,
-        Wording::V9_0 | Wording::V9_1 if watch => ErrorKind::WatchInTransaction,
-        Wording::V9_0 | Wording::V9_1 => ErrorKind::PsyncInTransaction,
+    GateDecision::Reject(match turn.behaviour.wording {
+        ErrorWording::V6_2 | ErrorWording::V7_2 if multi || watch => return GateDecision::Pass,
+        ErrorWording::V6_2 | ErrorWording::V7_2 | ErrorWording::V8 => ErrorKind::NotInTransaction,
+        ErrorWording::V9_0 | ErrorWording::V9_1 if multi => ErrorKind::MultiInTransaction,
+        ErrorWording::V9_0 | ErrorWording::V9_1 if watch => ErrorKind::WatchInTransaction,
+        ErrorWording::V9_0 | ErrorWording::V9_1 => ErrorKind::PsyncInTransaction,
     })
 }

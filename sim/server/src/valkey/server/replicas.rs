@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use super::{ConnSlot, Effect, Server, Turn};
-use crate::valkey::address::Addr;
-use crate::valkey::behaviour::{Demotion, EmptyStream};
-use crate::valkey::message::{FailoverState, Message, Reply, Tag};
-use crate::valkey::replication::{ReplOp, SnapshotId, StreamEntry};
+use crate::valkey::{
+    Addr, Demotion, EmptyStream, FailoverState, Message, ReplOp, Reply, SnapshotId, StreamEntry,
+    Tag,
+};
 use rebound_engine::Time;
 
 /// A replica's state at its primary.
@@ -133,7 +133,7 @@ impl Backlog {
         while first > 0 && self.entries[first - 1].end.bytes() > offset {
             first -= 1;
         }
-        (first..self.entries.len()).map(|place| &self.entries[place])
+        (first..self.entries.len()).map(|index| &self.entries[index])
     }
 }
 
@@ -201,7 +201,7 @@ impl Server {
 
     /// `sendGetackToReplicas` (8.0.1, server.c:1571)
     pub(super) fn send_getack(&mut self) {
-        self.getack_wanted = false;
+        self.getack_pending = false;
         if !self.replicas.is_empty() {
             self.propagate(ReplOp::GetAck);
         }

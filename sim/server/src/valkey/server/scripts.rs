@@ -1,11 +1,7 @@
 //! Execution of scripts and functions that have passed the gates.
 
 use super::{ConnSlot, Server, Turn};
-use crate::valkey::behaviour::Wording;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{Reply, WriteId};
-use crate::valkey::replication::ReplOp;
-use crate::valkey::script::Script;
+use crate::valkey::{ErrorKind, ErrorWording, ReplOp, Reply, Script};
 
 impl Server {
     /// `EVAL`, `FCALL` and their variants.
@@ -29,24 +25,14 @@ impl Server {
             | Script::FunctionGet
             | Script::FunctionRoGet => self.get(key, turn),
             Script::Set(write) => match self.may_write_in_script(turn) {
-                Ok(()) => self.script_sets(slot, key, write, turn),
+                Ok(()) => self.write(slot, ReplOp::Set(key, write), turn),
                 Err(error) => Reply::Error(error),
             },
             // The gates have already checked the declared flags.
             Script::ShebangSet(write) | Script::FunctionSet(write) => {
-                self.script_sets(slot, key, write, turn)
+                self.write(slot, ReplOp::Set(key, write), turn)
             }
         }
-    }
-
-    fn script_sets(
-        &mut self,
-        slot: ConnSlot,
-        key: u32,
-        write: WriteId,
-        turn: &mut Turn<'_>,
-    ) -> Reply {
-        self.write(slot, ReplOp::Set(key, write), turn)
     }
 
     /// `scriptVerifyWriteCommandAllow` (8.0.1, script.c; `luaRedisGenericCommand` in 6.2). The
@@ -60,18 +46,22 @@ impl Server {
                 && (turn.behaviour.cluster.script_slots_first || !turn.config.replica_read_only)
             {
                 return Err(match wording {
-                    Wording::V6_2 => ErrorKind::ScriptRaisedNonLocal,
-                    Wording::V7_2 | Wording::V8 | Wording::V9_0 => ErrorKind::ScriptNonLocal,
-                    Wording::V9_1 => ErrorKind::ScriptNonLocalUnnamed,
+                    ErrorWording::V6_2 => ErrorKind::ScriptRaisedNonLocal,
+                    ErrorWording::V7_2 | ErrorWording::V8 | ErrorWording::V9_0 => {
+                        ErrorKind::ScriptNonLocal
+                    }
+                    ErrorWording::V9_1 => ErrorKind::ScriptNonLocalUnnamed,
                 });
             }
             if !turn.config.replica_read_only {
                 return Ok(());
             }
             return Err(match wording {
-                Wording::V6_2 => ErrorKind::ScriptRaisedReadOnly,
-                Wording::V7_2 | Wording::V8 | Wording::V9_0 => ErrorKind::ScriptReadOnly,
-                Wording::V9_1 => ErrorKind::ScriptReadOnlyUnnamed,
+                ErrorWording::V6_2 => ErrorKind::ScriptRaisedReadOnly,
+                ErrorWording::V7_2 | ErrorWording::V8 | ErrorWording::V9_0 => {
+                    ErrorKind::ScriptReadOnly
+                }
+                ErrorWording::V9_1 => ErrorKind::ScriptReadOnlyUnnamed,
             });
         }
         let wanted = turn.config.min_replicas_to_write;
@@ -79,9 +69,11 @@ impl Server {
             return Ok(());
         }
         Err(match wording {
-            Wording::V6_2 => ErrorKind::ScriptRaisedNoReplicas,
-            Wording::V7_2 | Wording::V8 | Wording::V9_0 => ErrorKind::ScriptNoReplicas,
-            Wording::V9_1 => ErrorKind::ScriptNoReplicasUnnamed,
+            ErrorWording::V6_2 => ErrorKind::ScriptRaisedNoReplicas,
+            ErrorWording::V7_2 | ErrorWording::V8 | ErrorWording::V9_0 => {
+                ErrorKind::ScriptNoReplicas
+            }
+            ErrorWording::V9_1 => ErrorKind::ScriptNoReplicasUnnamed,
         })
     }
 }

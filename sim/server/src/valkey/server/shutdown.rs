@@ -5,15 +5,11 @@
 
 use super::replicas::Replica;
 use super::{ConnSlot, Effect, Server, Turn};
-use crate::valkey::address::NodeId;
-use crate::valkey::base::Base;
-use crate::valkey::command::{ClusterFailover, Shutdown};
-use crate::valkey::config::{Config, Persistence};
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{Reply, Tag};
-use crate::valkey::note::{Note, ProcessEvent};
-use crate::valkey::pause::{Actions, Purpose};
-use crate::valkey::replication::ReplOp;
+use crate::valkey::pause::PausePurpose;
+use crate::valkey::{
+    BaseVersion, ClusterFailover, Config, ErrorKind, NodeId, Persistence, ProcessEvent, ReplOp,
+    Reply, ServerEvent, Shutdown, Tag,
+};
 use rebound_engine::Time;
 
 /// A `SHUTDOWN` that waits for replicas.
@@ -23,14 +19,15 @@ pub(super) struct ShuttingDown {
     /// `shutdown_mstime`
     until: Time,
     /// The clients that sent `SHUTDOWN`. They get a reply only if it is aborted.
-    askers: Vec<(ConnSlot, Tag)>,
+    clients: Vec<(ConnSlot, Tag)>,
 }
 
 impl Server {
     /// `shutdownCommand` (8.0.1, db.c). Returns `None` if the process exits or waits.
     pub(super) fn shutdown_command(
         &mut self,
-        (slot, tag): (ConnSlot, Tag),
+        slot: ConnSlot,
+        tag: Tag,
         how: Shutdown,
         turn: &mut Turn<'_>,
     ) -> Option<Reply> {
@@ -39,7 +36,7 @@ impl Server {
             return Some(Reply::Error(ErrorKind::Syntax));
         }
         if let Some(shutdown) = &mut self.shutdown {
-            shutdown.askers.push((slot, tag));
+            shutdown.clients.push((slot, tag));
             return None;
         }
         let limit = turn.config.shutdown_timeout;
@@ -50,21 +47,16 @@ impl Server {
         let lagging = ProcessEvent::WaitsToShutDown {
             replicas: self.lagging(),
         };
-        turn.effects.push(Effect::Note(Note::Process(lagging)));
+        turn.effects
+            .push(Effect::Note(ServerEvent::Process(lagging)));
         if !self.pause.replicas() {
             self.send_getack();
         }
-        let release = self.pause.pause(
-            turn.now,
-            Purpose::DuringShutdown,
-            Time::NEVER,
-            Actions::WRITE_SET,
-        );
-        self.release(release, turn);
+        self.pause_writes(PausePurpose::DuringShutdown, Time::NEVER, turn);
         self.shutdown = Some(ShuttingDown {
             how,
             until: turn.now + limit,
-            askers: vec![(slot, tag)],
+            clients: vec![(slot, tag)],
         });
         None
     }
@@ -77,13 +69,12 @@ impl Server {
         let Some(shutdown) = self.shutdown.take() else {
             return Reply::Error(ErrorKind::NoShutdown);
         };
-        for (slot, tag) in shutdown.askers {
+        for (slot, tag) in shutdown.clients {
             if self.clients[slot.0 as usize].is_open() {
                 self.reply(slot, tag, Reply::Error(ErrorKind::ShutdownFailed), turn);
             }
         }
-        let release = self.pause.unpause(turn.now, Purpose::DuringShutdown);
-        self.release(release, turn);
+        self.unpause(PausePurpose::DuringShutdown, turn);
         Reply::Ok
     }
 
@@ -116,7 +107,7 @@ impl Server {
         let ends = ProcessEvent::ShutsDown {
             lagging: self.lagging(),
         };
-        turn.effects.push(Effect::Note(Note::Process(ends)));
+        turn.effects.push(Effect::Note(ServerEvent::Process(ends)));
         if how.failover {
             self.hand_over_on_shutdown();
         }
@@ -145,7 +136,7 @@ impl Server {
     }
 
     /// `CLUSTER FAILOVER FORCE REPLICAID id`, from the primary.
-    pub(super) fn told_to_take_over(&mut self, replica: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn handle_takeover_request(&mut self, replica: NodeId, turn: &mut Turn<'_>) {
         if replica == self.node && has_failover(turn.behaviour.base) {
             self.cluster_failover_command(ClusterFailover::Force, turn);
         }
@@ -161,16 +152,16 @@ fn saves(config: &Config) -> bool {
 }
 
 /// `SHUTDOWN FAILOVER` is new in 9.0 (PR 1091, PR 2292).
-fn has_failover(base: Base) -> bool {
+fn has_failover(base: BaseVersion) -> bool {
     match base {
-        Base::V6_2_7
-        | Base::V6_2
-        | Base::V7_2_7
-        | Base::V8_0_0Rc1
-        | Base::V8_0_1
-        | Base::V8_0_9
-        | Base::V8_1_1
-        | Base::V8_1 => false,
-        Base::V9_0 | Base::V9_1 | Base::V9_2 => true,
+        BaseVersion::V6_2_7
+        | BaseVersion::V6_2
+        | BaseVersion::V7_2_7
+        | BaseVersion::V8_0_0Rc1
+        | BaseVersion::V8_0_1
+        | BaseVersion::V8_0_9
+        | BaseVersion::V8_1_1
+        | BaseVersion::V8_1 => false,
+        BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2 => true,
     }
 }

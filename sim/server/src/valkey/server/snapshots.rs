@@ -1,12 +1,11 @@
 //! Storage for the snapshots that full resyncs and slot migrations send.
 
-use crate::valkey::data::Data;
-use crate::valkey::replication::SnapshotId;
+use crate::valkey::{Dataset, SnapshotId};
 
 /// The snapshots of a run, indexed by [`SnapshotId`].
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Snapshots {
-    kept: Vec<Data>,
+    datasets: Vec<Dataset>,
     used: usize,
     /// The size of the snapshots in use, in bytes.
     memory: u64,
@@ -24,17 +23,17 @@ impl Snapshots {
         self.memory
     }
 
-    pub(super) fn keep(&mut self, data: &Data) -> SnapshotId {
-        if self.used == self.kept.len() {
-            self.kept.push(Data::default());
+    pub(super) fn store(&mut self, data: &Dataset) -> SnapshotId {
+        if self.used == self.datasets.len() {
+            self.datasets.push(Dataset::default());
         }
-        self.kept[self.used].copy_from(data);
+        self.datasets[self.used].copy_from(data);
         self.used += 1;
         self.memory += data.memory();
         SnapshotId((self.used - 1) as u32)
     }
 
-    pub(super) fn get(&self, id: SnapshotId) -> &Data {
-        &self.kept[id.0 as usize]
+    pub(super) fn get(&self, id: SnapshotId) -> &Dataset {
+        &self.datasets[id.0 as usize]
     }
 }

@@ -1,16 +1,13 @@
 //! The serving side of `PSYNC`, and both sides of a full resync.
 
-use super::handshake::ReplState;
+use super::primary_link::ReplState;
 use super::replicas::{Replica, ReplicaState};
 use super::{ConnSlot, Effect, Server, Turn};
-use crate::valkey::behaviour::{Promotion, PromotionCheck, SnapshotReader};
-use crate::valkey::defect::Defect;
-use crate::valkey::dropped::Replaced;
-use crate::valkey::epoch::Epoch;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{FailoverState, LinkState, Message, Reply, Tag};
-use crate::valkey::note::{LoadedFrom, Note, Resync};
-use crate::valkey::replication::{ReplId, SnapshotId};
+use crate::valkey::{
+    Defect, DropCause, DroppedWrites, Epoch, ErrorKind, FailoverState, LinkState, LoadedFrom,
+    Message, Promotion, PromotionCheck, ReplId, Reply, Resync, ServerEvent, SnapshotId,
+    SnapshotReader, Tag,
+};
 
 impl Server {
     /// `syncCommand` (8.0.1, replication.c:1034). Returns `None` if the reply has been sent or
@@ -20,7 +17,8 @@ impl Server {
     /// replication ID. Only the old primary sends that ID with FAILOVER.
     pub(super) fn sync_command(
         &mut self,
-        (slot, tag): (ConnSlot, Tag),
+        slot: ConnSlot,
+        tag: Tag,
         (replid, offset): (Option<ReplId>, u64),
         failover: bool,
         epoch: Option<Epoch>,
@@ -57,7 +55,7 @@ impl Server {
             }
         }
         if self.primary.is_none() {
-            self.learn_epoch(epoch);
+            self.adopt_epoch(epoch);
         }
         if self.failover.state != FailoverState::NoFailover {
             return Some(Reply::Error(ErrorKind::NoMasterLinkFailingOver));
@@ -78,14 +76,14 @@ impl Server {
         };
         let how = self.try_partial_resync(replid, offset, turn);
         if let Some(peer) = self.clients[slot.0 as usize].peer {
-            let note = Note::Resync { peer, how };
-            turn.effects.push(Effect::Note(note));
+            let event = ServerEvent::Resync { peer, how };
+            turn.effects.push(Effect::Note(event));
         }
         if how == Resync::Partial {
             replica.sent = offset - 1;
             self.replicas.push(replica);
             let replid = self.replid;
-            let epoch = self.told_epoch(turn);
+            let epoch = self.advertised_epoch(turn);
             if !(failover && turn.has(Defect::PromotionUnanswered)) {
                 self.reply(slot, tag, Reply::Continue { replid, epoch }, turn);
             }
@@ -136,9 +134,9 @@ impl Server {
 
     /// `startBgsaveForReplication`: takes one snapshot for all waiting replicas.
     pub(super) fn start_save(&mut self, turn: &mut Turn<'_>) {
-        let snapshot = turn.snapshots.keep(&self.data);
+        let snapshot = turn.snapshots.store(&self.data);
         let (replid, offset) = (self.replid, self.offset);
-        let epoch = self.told_epoch(turn);
+        let epoch = self.advertised_epoch(turn);
         let until = turn.now + turn.config.snapshot_save;
         for replica in &mut self.replicas {
             if matches!(replica.state, ReplicaState::WaitSave { .. }) {
@@ -173,7 +171,7 @@ impl Server {
     }
 
     /// Handles the arrival of the snapshot at a replica.
-    pub(super) fn snapshot_arrives(&mut self, snapshot: SnapshotId, turn: &mut Turn<'_>) {
+    pub(super) fn receive_snapshot(&mut self, snapshot: SnapshotId, turn: &mut Turn<'_>) {
         let ReplState::Transfer(replid, offset) = self.link.repl_state else {
             return;
         };
@@ -181,7 +179,7 @@ impl Server {
             replid,
             offset,
             snapshot,
-            over: false,
+            closed: false,
         };
         match turn.behaviour.snapshot_reader {
             SnapshotReader::EventLoop => self.load_snapshot(turn),
@@ -198,7 +196,7 @@ impl Server {
             replid,
             offset,
             snapshot,
-            over: _,
+            closed: _,
         } = self.link.repl_state
         else {
             return;
@@ -207,11 +205,12 @@ impl Server {
         self.disconnect_replicas();
         let snapshot = turn.snapshots.get(snapshot);
         if let Some(of) = self.primary {
-            self.dropped.note(
-                (turn.now, Replaced::BySnapshot { of }),
+            self.dropped.extend(DroppedWrites::between(
+                turn.now,
+                DropCause::BySnapshot { of },
                 (self.offset, &self.data),
                 (offset, snapshot),
-            );
+            ));
         }
         self.data.copy_from(snapshot);
         self.touch_all_watched();

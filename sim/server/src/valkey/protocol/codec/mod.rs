@@ -12,8 +12,8 @@ use super::command::{
 use super::config::{Parameter, Setting};
 use super::error::ErrorKind;
 use super::message::WriteId;
-use crate::sentinel::{EVENTS, Query};
 use crate::text::{hint, no_such, quoted};
+use crate::valkey::sentinel_messages::{EVENTS, SentinelQuery};
 use crate::valkey::{Addr, AddressBook, HASH_SLOTS, HashSlot, NodeId, Script, SlotRange};
 
 /// The exclusive upper bound of key and channel numbers.
@@ -712,10 +712,10 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         }
         Command::ClusterPeer(Relation::Meet, node) => out(&[name, Address(AddressBook::of(node))]),
         Command::ClusterPeer(_, node) => out(&[name, Node(node)]),
-        Command::Sentinel(Query::PrimaryAddress) => {
+        Command::Sentinel(SentinelQuery::PrimaryAddress) => {
             out(&[name, Keywords("GET-MASTER-ADDR-BY-NAME"), Filler(MONITORED)]);
         }
-        Command::Sentinel(Query::Primaries) => out(&[name, Keywords("MASTERS")]),
+        Command::Sentinel(SentinelQuery::Primaries) => out(&[name, Keywords("MASTERS")]),
         Command::Multi
         | Command::Exec
         | Command::Discard
@@ -745,7 +745,7 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         | Command::ReplConfAck(_)
         | Command::ClusterSyncSlots(_)
         | Command::Hello(_)
-        | Command::Sentinel(Query::IsPrimaryDown { .. })
+        | Command::Sentinel(SentinelQuery::IsPrimaryDown { .. })
         | Command::Psync { .. } => return Err(EncodeError::ServersOwn),
         Command::Module(..) => return Err(EncodeError::Modules),
     }

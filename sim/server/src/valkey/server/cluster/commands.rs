@@ -2,18 +2,13 @@
 //! (8.0.1, cluster.c and cluster_legacy.c).
 
 use super::Cluster;
-use super::owners::set_partner;
 use super::ping::Audience;
-use crate::valkey::address::{Addr, NodeId};
-use crate::valkey::command::{ClusterFailover, Relation, SetSlot};
-use crate::valkey::dropped::Replaced;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::hash_slot::HashSlot;
-use crate::valkey::message::{Reply, TopologyId, WriteId};
-use crate::valkey::replication::ReplOp;
-use crate::valkey::server::{ConnSlot, Server, Turn};
+use super::slot_table::set_partner;
 use crate::valkey::slot_set::SlotSet;
-use crate::valkey::topology::TopologyRange;
+use crate::valkey::{
+    Addr, ClusterFailover, ConnSlot, DropCause, DroppedWrites, ErrorKind, HashSlot, NodeId,
+    Relation, ReplOp, Reply, Server, SetSlot, TopologyId, TopologyRange, Turn, WriteId,
+};
 use rebound_engine::Time;
 
 impl Server {
@@ -107,8 +102,9 @@ impl Server {
         let lost = |key: &u32| slots.contains(HashSlot::of_key(*key, cluster.spec.keys_per_tag));
         let keys: Vec<u32> = self.data.keys().filter(lost).collect();
         let writes = self.data.writes_on(|key| keys.binary_search(&key).is_ok());
-        let history = (self.offset, self.offset);
-        (self.dropped).add((now, Replaced::WithSlots), history, writes);
+        let (how, offset) = (DropCause::WithSlots, self.offset);
+        self.dropped
+            .extend(DroppedWrites::new(now, how, offset, offset, writes));
         for key in keys {
             let op = ReplOp::Del(key, WriteId::NONE);
             let deleted = self.data.apply(op);
@@ -130,14 +126,14 @@ impl Cluster {
             replicas: self.available_replicas(owner, turn),
         });
         let ranges: Vec<TopologyRange> = ranges.collect();
-        turn.topologies.keep(ranges)
+        turn.topologies.intern(ranges)
     }
 
     fn available_replicas(&self, primary: NodeId, turn: &Turn<'_>) -> Vec<Addr> {
-        let available = |place: &NodeId| {
-            let node = self.node(*place);
-            let offset = if *place == self.me {
-                self.outside.replica_offset
+        let available = |id: &NodeId| {
+            let node = self.node(*id);
+            let offset = if *id == self.me {
+                self.server_view.replica_offset
             } else {
                 node.offset
             };

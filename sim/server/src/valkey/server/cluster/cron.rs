@@ -3,11 +3,8 @@
 
 use super::node::Health;
 use super::ping::Audience;
-use super::{Cluster, Todo, Way};
-use crate::valkey::address::NodeId;
-use crate::valkey::message::BusKind;
-use crate::valkey::note::{ClusterEvent, ClusterHealth};
-use crate::valkey::server::Turn;
+use super::{BusDirection, Cluster, Todo};
+use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, NodeId, Turn};
 use rebound_engine::{Calm, Duration};
 
 /// The sample size for the once-a-second random PING.
@@ -15,7 +12,7 @@ const RANDOM_NODES: usize = 5;
 
 /// The result of checking a peer for timeouts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Look {
+enum PeerCheck {
     Fine,
     PossiblyFailing,
 }
@@ -24,21 +21,21 @@ impl Cluster {
     pub(super) fn cron(&mut self, turn: &mut Turn<'_>) {
         self.iteration += 1;
         self.pfail_nodes = 0;
-        let mut budget = self.dials_in_a_cron(turn.config.cluster_node_timeout);
+        let mut budget = self.reconnect_budget(turn.config.cluster_node_timeout);
         for peer in self.others() {
             if self.node(peer).health == Health::PossiblyFailing {
                 self.pfail_nodes += 1;
             }
-            if self.follow_up_greeting(peer, turn) {
+            if self.check_handshake(peer, turn) {
                 self.handle_reconnect(peer, &mut budget, turn);
             }
         }
         if self.iteration.is_multiple_of(10) {
-            self.ping_some_node(turn);
+            self.ping_random_node(turn);
         }
         let mut update_state = false;
         for peer in self.others() {
-            update_state |= self.look_at(peer, turn) == Look::PossiblyFailing;
+            update_state |= self.check_peer(peer, turn) == PeerCheck::PossiblyFailing;
         }
         self.manual_failover_check_timeout(turn);
         if !self.myself().is_primary() {
@@ -60,7 +57,7 @@ impl Cluster {
     }
 
     /// Pings the longest-silent node of a random sample. Runs once a second.
-    fn ping_some_node(&mut self, turn: &mut Turn<'_>) {
+    fn ping_random_node(&mut self, turn: &mut Turn<'_>) {
         let mut oldest: Option<NodeId> = None;
         let count = self.count();
         for _ in 0..RANDOM_NODES {
@@ -78,15 +75,15 @@ impl Cluster {
             }
         }
         if let Some(peer) = oldest {
-            self.send_ping(peer, Way::Out, BusKind::Ping, turn);
+            self.send_ping(peer, BusDirection::Out, BusKind::Ping, turn);
         }
     }
 
     /// Reopens a silent link, pings a peer after half the node timeout, and marks it `PFAIL` after
     /// the whole timeout.
-    fn look_at(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> Look {
+    fn check_peer(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> PeerCheck {
         if !self.knows(peer) {
-            return Look::Fine;
+            return PeerCheck::Fine;
         }
         let now = turn.now;
         let timeout = turn.config.cluster_node_timeout;
@@ -96,7 +93,7 @@ impl Cluster {
         if let Some(sent) = node.ping_sent
             && self.has_link(peer)
             && now.since(node.link.opened_at) > timeout
-            && self.is_given_up(now.since(sent), silence, turn)
+            && self.should_reopen_link(now.since(sent), silence, turn)
         {
             self.free_link(peer, turn);
         }
@@ -108,28 +105,28 @@ impl Cluster {
                 && self.myself().is_primary()
                 && self.manual.replica == Some(peer);
             if overdue || fails_over {
-                self.send_ping(peer, Way::Out, BusKind::Ping, turn);
-                return Look::Fine;
+                self.send_ping(peer, BusDirection::Out, BusKind::Ping, turn);
+                return PeerCheck::Fine;
             }
         }
         let Some(waited) = waited else {
-            return Look::Fine;
+            return PeerCheck::Fine;
         };
         if waited.min(silence) <= timeout || self.node(peer).health != Health::Reachable {
-            return Look::Fine;
+            return PeerCheck::Fine;
         }
         self.node_mut(peer).health = Health::PossiblyFailing;
-        self.note(ClusterEvent::PossiblyFailing { peer }, turn);
+        self.trace(ClusterEvent::PossiblyFailing { peer }, turn);
         let alone = self.size == 1 || turn.behaviour.cluster.fail_checked_at_pfail;
         if alone && self.myself().votes() {
             self.mark_node_as_failing_if_needed(peer, turn);
         }
-        Look::PossiblyFailing
+        PeerCheck::PossiblyFailing
     }
 
     /// Returns whether to reopen a link. Both the PONG and all other data must be missing for half
     /// the node timeout. Since 9.2 a PONG that is missing for the whole timeout also suffices.
-    fn is_given_up(&self, waited: Duration, silence: Duration, turn: &Turn<'_>) -> bool {
+    fn should_reopen_link(&self, waited: Duration, silence: Duration, turn: &Turn<'_>) -> bool {
         let timeout = turn.config.cluster_node_timeout;
         let half = Duration(timeout.0 / 2);
         (waited > half && silence > half)

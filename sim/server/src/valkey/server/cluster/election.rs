@@ -1,16 +1,14 @@
 //! The candidate's side of a cluster election (`clusterHandleReplicaFailover`,
 //! `clusterFailoverReplaceYourPrimary`, 8.0.1, cluster_legacy.c).
 
-use super::packet::{Body, Packet};
+use super::packet::{Packet, PacketBody};
 use super::ping::Audience;
-use super::rank::{Rank, Wait};
-use super::{Cluster, Want};
-use crate::valkey::address::NodeId;
-use crate::valkey::cluster_rules::{CountedRefusals, LostElection, News};
-use crate::valkey::defect::Defect;
-use crate::valkey::message::BusKind;
-use crate::valkey::note::{CannotFailOver, ClusterEvent, ElectionReset, VoteRefusal};
-use crate::valkey::server::{Effect, Turn};
+use super::rank::{DelayTerms, Rank};
+use super::{Cluster, ServerAction};
+use crate::valkey::{
+    BroadcastPolicy, BusKind, CannotFailOver, ClusterEvent, CountedRefusals, Defect, Effect,
+    ElectionReset, LostElection, NodeId, Turn, VoteRefusal,
+};
 use rebound_engine::{Duration, Time};
 
 /// A replica's election (`failover_auth_…`).
@@ -66,11 +64,11 @@ impl Cluster {
         }
         let age = self.election.at.map(|at| now.0.saturating_sub(at.0));
         if age.is_none_or(|age| age > timeout.times(2).0) {
-            if !self.plan_election(turn) {
+            if !self.schedule_election(turn) {
                 return;
             }
         } else if !self.election.sent && self.manual.end.is_none() {
-            self.follow_rank(turn);
+            self.update_rank(turn);
         }
         let Some(at) = self.election.at.filter(|at| *at <= now) else {
             return;
@@ -96,7 +94,7 @@ impl Cluster {
     /// `clusterLogCantFailover` (8.0.1, cluster_legacy.c) traces the reason whenever it changes.
     fn cannot_fail_over(&mut self, why: CannotFailOver, turn: &mut Turn<'_>) {
         if self.election.cannot.replace(why) != Some(why) {
-            self.note(ClusterEvent::CannotFailOver { why }, turn);
+            self.trace(ClusterEvent::CannotFailOver { why }, turn);
         }
     }
 
@@ -110,7 +108,7 @@ impl Cluster {
         }
         let allowed = Duration::secs(u64::from(config.repl_ping_replica_period))
             + config.cluster_node_timeout.times(factor);
-        self.outside.data_age.is_some_and(|age| {
+        self.server_view.data_age.is_some_and(|age| {
             let age = if age > config.cluster_node_timeout {
                 age - config.cluster_node_timeout
             } else {
@@ -122,9 +120,9 @@ impl Cluster {
 
     /// Schedules an election. An automatic one is delayed so that the FAIL can spread. Returns
     /// whether the election may start in this turn.
-    fn plan_election(&mut self, turn: &mut Turn<'_>) -> bool {
+    fn schedule_election(&mut self, turn: &mut Turn<'_>) -> bool {
         let rules = &turn.behaviour.cluster;
-        let Some(wait) = Wait::by(rules, turn.config.cluster_node_timeout) else {
+        let Some(wait) = DelayTerms::new(rules, turn.config.cluster_node_timeout) else {
             // `random() % 0`
             turn.effects.push(Effect::Panic);
             return false;
@@ -135,11 +133,11 @@ impl Cluster {
         } else {
             self.rank(turn)
         };
-        let chance = wait.by_chance(self.me, turn.chance);
+        let chance = wait.jitter(self.me, turn.chance);
         let delay = if manual || self.is_best_ranked(rank, rules) {
             Duration::ZERO
         } else {
-            let late = wait.without_data(self.outside.replica_offset);
+            let late = wait.without_data(self.server_view.replica_offset);
             wait.unit() + chance + late + wait.of(rank)
         };
         self.election = Election {
@@ -155,24 +153,24 @@ impl Cluster {
             replicas,
             primaries,
         } = rank;
-        let what = ClusterEvent::ElectionPlanned {
+        let event = ClusterEvent::ElectionPlanned {
             delay,
             rank: replicas,
             primaries,
         };
-        self.note(what, turn);
+        self.trace(event, turn);
         self.broadcast_pong(Audience::LocalReplicas, turn);
         in_one_turn
     }
 
     /// Reschedules the election if the rank has changed, because siblings have reported new offsets
     /// or another primary has failed or recovered.
-    fn follow_rank(&mut self, turn: &mut Turn<'_>) {
+    fn update_rank(&mut self, turn: &mut Turn<'_>) {
         let (old, Some(at)) = (self.election.rank, self.election.at) else {
             return;
         };
         let rules = &turn.behaviour.cluster;
-        let Some(wait) = Wait::by(rules, turn.config.cluster_node_timeout) else {
+        let Some(wait) = DelayTerms::new(rules, turn.config.cluster_node_timeout) else {
             return;
         };
         let rank = self.rank(turn);
@@ -185,7 +183,7 @@ impl Cluster {
         if moved != at {
             self.election.at = Some(moved);
             let delay = Duration(moved.0.saturating_sub(turn.now.0));
-            self.note(ClusterEvent::ElectionMoved { delay }, turn);
+            self.trace(ClusterEvent::ElectionMoved { delay }, turn);
         }
     }
 
@@ -196,14 +194,14 @@ impl Cluster {
         self.election.epoch = self.current_epoch;
         self.election.sent = true;
         let best = self.is_best_ranked(self.election.rank, &turn.behaviour.cluster);
-        let mut packet = self.packet(Body::Nothing, turn);
+        let mut packet = self.packet(PacketBody::Nothing, turn);
         packet.force_ack = self.manual.end.is_some() || best;
-        let message = turn.packets.keep(BusKind::FailoverAuthRequest, packet);
+        let message = turn.packets.store(BusKind::FailoverAuthRequest, packet);
         self.broadcast(message, turn);
         self.todo.save_config = true;
         self.todo.update_state = true;
         let epoch = self.election.epoch;
-        self.note(ClusterEvent::ElectionStarted { epoch }, turn);
+        self.trace(ClusterEvent::ElectionStarted { epoch }, turn);
     }
 
     /// Abandons the current election, if any. The next `clusterHandleReplicaFailover` schedules
@@ -211,14 +209,14 @@ impl Cluster {
     pub(super) fn reset_election(&mut self, why: ElectionReset, turn: &mut Turn<'_>) {
         if self.election.at.take().is_some() {
             let epoch = self.election.epoch;
-            self.note(ClusterEvent::ElectionReset { epoch, why }, turn);
+            self.trace(ClusterEvent::ElectionReset { epoch, why }, turn);
             self.todo.handle_failover = true;
         }
     }
 
     /// Handles a primary's new config epoch. An election in that epoch or an earlier one cannot be
     /// won (PR 1339).
-    pub(super) fn epoch_was_taken(&mut self, epoch: u64, turn: &mut Turn<'_>) {
+    pub(super) fn reset_election_if_superseded(&mut self, epoch: u64, turn: &mut Turn<'_>) {
         if turn.behaviour.cluster.reset_by_foreign_epoch
             && self.election.sent
             && epoch >= self.election.epoch
@@ -229,12 +227,7 @@ impl Cluster {
 
     /// Counts a vote if it is from a voting primary, and for this election's epoch or a later one.
     /// Until a scheduled election sends its request, that epoch is still the previous election's.
-    pub(super) fn failover_auth_arrives(
-        &mut self,
-        sender: NodeId,
-        packet: &Packet,
-        turn: &Turn<'_>,
-    ) {
+    pub(super) fn process_vote(&mut self, sender: NodeId, packet: &Packet, turn: &Turn<'_>) {
         let rules = &turn.behaviour.cluster;
         let asked = self.election.at.is_some() && self.election.sent;
         let again = match rules.lost_election {
@@ -253,16 +246,17 @@ impl Cluster {
 
     /// Counts a refusal (`clusterProcessFailoverAuthNack`, 9.2). The election restarts if the
     /// voters that have neither refused nor failed are not a majority.
-    pub(super) fn failover_refusal_arrives(
+    pub(super) fn process_vote_refusal(
         &mut self,
         sender: NodeId,
-        (refused, why): (u64, VoteRefusal),
+        epoch: u64,
+        why: VoteRefusal,
         turn: &mut Turn<'_>,
     ) {
         let rules = &turn.behaviour.cluster;
         let counts = self.election.at.is_some()
             && self.election.sent
-            && refused == self.election.epoch
+            && epoch == self.election.epoch
             && self.node(sender).votes()
             && !self.node(sender).is_failed()
             && match rules.counted_refusals {
@@ -301,7 +295,7 @@ impl Cluster {
         let me = self.me;
         let myself = self.node_mut(me);
         myself.config_epoch = myself.config_epoch.max(epoch);
-        self.note(ClusterEvent::ElectionWon { epoch }, turn);
+        self.trace(ClusterEvent::ElectionWon { epoch }, turn);
         // Since PR 1711 (8.1). Without it, 8.0 merely logs about a finished election.
         self.election.at = None;
         self.replace_your_primary(turn);
@@ -315,18 +309,20 @@ impl Cluster {
         };
         let me = self.me;
         self.set_node_as_primary(me);
-        self.wants.push(Want::UnsetPrimary);
+        self.actions.push(ServerAction::UnsetPrimary);
         let slots: Vec<_> = self.owners.ranges_of(old).collect();
         self.give_slots(&slots, me, turn);
         self.update_state(turn);
         self.save_config();
         match turn.behaviour.cluster.news {
             // The manual failover has not ended yet, so this PONG carries PAUSED.
-            News::WithNextPing => self.broadcast_pong(Audience::All, turn),
+            BroadcastPolicy::WithNextPing => self.broadcast_pong(Audience::All, turn),
             // `CLUSTER_TODO_BROADCAST_ALL`. An election is won inside `clusterBeforeSleep`, so an
             // idle node broadcasts with its next cron (measured with 8.1.1 and 9.1.0: after 4 to
             // 101 ms).
-            News::AtOnce | News::AlsoOfSubReplicas => self.todo.broadcast = true,
+            BroadcastPolicy::AtOnce | BroadcastPolicy::AlsoOfSubReplicas => {
+                self.todo.broadcast = true
+            }
         }
         self.reset_manual_failover(turn);
     }

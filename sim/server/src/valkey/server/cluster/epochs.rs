@@ -3,11 +3,7 @@
 
 use super::Cluster;
 use super::packet::Packet;
-use crate::valkey::address::NodeId;
-use crate::valkey::cluster_rules::News;
-use crate::valkey::defect::Defect;
-use crate::valkey::note::ClusterEvent;
-use crate::valkey::server::Turn;
+use crate::valkey::{BroadcastPolicy, ClusterEvent, Defect, NodeId, Turn};
 
 impl Cluster {
     /// `clusterBumpConfigEpochWithoutConsensus` takes a new epoch, unless the node already has the
@@ -28,9 +24,9 @@ impl Cluster {
         self.current_epoch += 1;
         let (me, epoch) = (self.me, self.current_epoch);
         self.node_mut(me).config_epoch = epoch;
-        self.todo.broadcast |= turn.behaviour.cluster.news != News::WithNextPing;
+        self.todo.broadcast |= turn.behaviour.cluster.news != BroadcastPolicy::WithNextPing;
         let claim = Some(self.claim());
-        self.note(ClusterEvent::EpochTaken { epoch, claim }, turn);
+        self.trace(ClusterEvent::EpochTaken { epoch, claim }, turn);
     }
 
     /// `clusterHandleConfigEpochCollision`: of two primaries with the same epoch, the one with the

@@ -2,11 +2,9 @@
 //!
 //! The driver manages inbound links. The node only replies on them.
 
-use super::node::LinkState;
-use super::{Cluster, Way};
-use crate::valkey::address::NodeId;
-use crate::valkey::message::{BusKind, BusMessage};
-use crate::valkey::server::{Effect, Turn};
+use super::node::BusLinkState;
+use super::{BusDirection, Cluster};
+use crate::valkey::{BusKind, BusMessage, Effect, NodeId, Turn};
 use rebound_engine::Duration;
 
 /// The time from one `clusterCron` to the next.
@@ -15,7 +13,7 @@ const CRON: Duration = Duration::millis(100);
 impl Cluster {
     /// Returns the budget of extra reconnects in one `clusterCron` (PR 2154). It allows ten
     /// attempts per node in half the node timeout, rounded down to a multiple of ten.
-    pub(super) fn dials_in_a_cron(&self, node_timeout: Duration) -> i64 {
+    pub(super) fn reconnect_budget(&self, node_timeout: Duration) -> i64 {
         let half = (node_timeout.0 / 2).max(1);
         (self.count() as u64 * CRON.0 / half * 10) as i64
     }
@@ -27,14 +25,14 @@ impl Cluster {
         let (now, pause) = (turn.now, turn.config.cluster_node_timeout.0 / 20);
         let node = self.node_mut(peer);
         let waits = turn.behaviour.cluster.dials_are_rationed
-            && !node.is_connected_here
+            && !node.has_inbound_link
             && node.dialled_at.is_some_and(|at| now.since(at).0 < pause)
             && *budget == 0;
         let link = &mut node.link;
-        if link.state == LinkState::None && !waits {
+        if link.state == BusLinkState::None && !waits {
             *budget -= 1;
             node.dialled_at = Some(now);
-            link.state = LinkState::Connecting;
+            link.state = BusLinkState::Connecting;
             link.opened_at = turn.now;
             link.queue.clear();
             turn.effects.push(Effect::BusDial(peer));
@@ -45,22 +43,23 @@ impl Cluster {
     /// outstanding on an earlier link keeps its send time.
     pub(super) fn link_connected(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
         let link = &mut self.node_mut(peer).link;
-        if link.state != LinkState::Connecting {
+        if link.state != BusLinkState::Connecting {
             return;
         }
-        link.state = LinkState::Connected;
+        link.state = BusLinkState::Connected;
         let waiting = !link.queue.is_empty();
         for message in link.queue.drain(..) {
-            turn.effects.push(Effect::BusSend(peer, Way::Out, message));
+            turn.effects
+                .push(Effect::BusSend(peer, BusDirection::Out, message));
         }
         self.written |= waiting;
         let unanswered = self.node(peer).ping_sent;
-        let kind = if self.node(peer).greets {
+        let kind = if self.node(peer).meet_pending {
             BusKind::Meet
         } else {
             BusKind::Ping
         };
-        self.send_ping(peer, Way::Out, kind, turn);
+        self.send_ping(peer, BusDirection::Out, kind, turn);
         if unanswered.is_some() {
             self.node_mut(peer).ping_sent = unanswered;
         }
@@ -69,45 +68,47 @@ impl Cluster {
     /// Resets an outbound link that has closed or failed to connect (`freeClusterLink`).
     pub(super) fn link_lost(&mut self, peer: NodeId) {
         let link = &mut self.node_mut(peer).link;
-        link.state = LinkState::None;
+        link.state = BusLinkState::None;
         link.queue.clear();
     }
 
     /// Closes an outbound link (`freeClusterLink`).
     pub(super) fn free_link(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
-        turn.effects.push(Effect::BusClose(peer, Way::Out));
+        turn.effects.push(Effect::BusClose(peer, BusDirection::Out));
         self.link_lost(peer);
     }
 
     pub(super) fn has_link(&self, peer: NodeId) -> bool {
-        self.node(peer).link.state != LinkState::None
+        self.node(peer).link.state != BusLinkState::None
     }
 
     pub(super) fn is_connected(&self, peer: NodeId) -> bool {
-        self.node(peer).link.state == LinkState::Connected
+        self.node(peer).link.state == BusLinkState::Connected
     }
 
     /// `clusterSendMessage` drops the message if there is no link, and queues it while connecting.
     pub(super) fn send_message(
         &mut self,
         peer: NodeId,
-        way: Way,
+        direction: BusDirection,
         message: BusMessage,
         turn: &mut Turn<'_>,
     ) {
-        match way {
-            Way::In => {
+        match direction {
+            BusDirection::In => {
                 self.written = true;
-                turn.effects.push(Effect::BusSend(peer, Way::In, message));
+                turn.effects
+                    .push(Effect::BusSend(peer, BusDirection::In, message));
             }
-            Way::Out => {
+            BusDirection::Out => {
                 let link = &mut self.node_mut(peer).link;
                 match link.state {
-                    LinkState::None => {}
-                    LinkState::Connecting => link.queue.push(message),
-                    LinkState::Connected => {
+                    BusLinkState::None => {}
+                    BusLinkState::Connecting => link.queue.push(message),
+                    BusLinkState::Connected => {
                         self.written = true;
-                        turn.effects.push(Effect::BusSend(peer, Way::Out, message));
+                        turn.effects
+                            .push(Effect::BusSend(peer, BusDirection::Out, message));
                     }
                 }
             }
@@ -117,7 +118,7 @@ impl Cluster {
     /// `clusterBroadcastMessage`
     pub(super) fn broadcast(&mut self, message: BusMessage, turn: &mut Turn<'_>) {
         for peer in self.others() {
-            self.send_message(peer, Way::Out, message, turn);
+            self.send_message(peer, BusDirection::Out, message, turn);
         }
     }
 }

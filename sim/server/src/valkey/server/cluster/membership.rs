@@ -4,19 +4,15 @@
 use super::node::{ClusterNode, Health};
 use super::packet::Packet;
 use super::ping::{Audience, seconds};
-use super::{Cluster, Way};
-use crate::valkey::address::NodeId;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::message::{BusKind, Reply};
-use crate::valkey::note::ClusterEvent;
-use crate::valkey::server::{Effect, Turn};
+use super::{BusDirection, Cluster};
+use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, NodeId, Reply, Turn};
 use rebound_engine::{Duration, Time};
 
 /// A peer's status in the node table.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Acquaintance {
+pub(super) enum Membership {
     /// Not in the table.
-    Stranger,
+    Unknown,
     /// Known only by its address (`CLUSTER_NODE_HANDSHAKE`), since this time (`ctime`).
     Handshake { since: Time },
     /// Known by its ID.
@@ -25,28 +21,28 @@ pub(super) enum Acquaintance {
 
 /// A forgotten node that gossip may not add back for a while (`nodes_black_list`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Ban {
+pub(super) struct BlacklistEntry {
     pub(super) node: NodeId,
     /// The last second in which the entry applies.
     until: u32,
 }
 
 /// `cluster-blacklist-ttl`, in seconds.
-const BAN: u32 = 60;
+const BLACKLIST_TTL: u32 = 60;
 
 /// `getHandshakeTimeout`
-fn patience(turn: &Turn<'_>) -> Duration {
+fn handshake_timeout(turn: &Turn<'_>) -> Duration {
     turn.config.cluster_node_timeout.max(Duration::secs(1))
 }
 
 impl Cluster {
     pub(super) fn knows(&self, node: NodeId) -> bool {
-        self.node(node).acquaintance == Acquaintance::Known
+        self.node(node).membership == Membership::Known
     }
 
     /// Returns the number of nodes in the table.
     pub(super) fn count(&self) -> usize {
-        self.nodes.iter().filter(|node| !node.is_stranger()).count()
+        self.nodes.iter().filter(|node| !node.is_unknown()).count()
     }
 
     /// Returns the `nth` node in the table. `count` is the size of the table.
@@ -55,7 +51,7 @@ impl Cluster {
             return NodeId(nth as u16);
         }
         let all = (0..self.nodes.len() as u16).map(NodeId);
-        let mut table = all.filter(|node| !self.node(*node).is_stranger());
+        let mut table = all.filter(|node| !self.node(*node).is_unknown());
         table.nth(nth as usize).unwrap_or(self.me)
     }
 
@@ -64,89 +60,99 @@ impl Cluster {
         if peer == self.me {
             return Reply::Ok;
         }
-        if self.node(peer).is_stranger() {
+        if self.node(peer).is_unknown() {
             self.begin_handshake(peer, turn.now);
         }
-        self.node_mut(peer).greets = true;
+        self.node_mut(peer).meet_pending = true;
         if self.is_connected(peer) {
-            self.send_ping(peer, Way::Out, BusKind::Meet, turn);
+            self.send_ping(peer, BusDirection::Out, BusKind::Meet, turn);
         }
         Reply::Ok
     }
 
     fn begin_handshake(&mut self, peer: NodeId, since: Time) {
-        self.node_mut(peer).acquaintance = Acquaintance::Handshake { since };
+        self.node_mut(peer).membership = Membership::Handshake { since };
         self.todo.save_config = true;
     }
 
     /// Handles a MEET by starting a handshake with an unknown sender.
-    pub(super) fn meet_arrives(&mut self, sender: NodeId, turn: &Turn<'_>) {
-        if self.node(sender).is_stranger() {
+    pub(super) fn process_meet(&mut self, sender: NodeId, turn: &Turn<'_>) {
+        if self.node(sender).is_unknown() {
             self.begin_handshake(sender, turn.now);
         }
     }
 
     /// Completes a handshake with the PONG that reveals the peer's ID. The rest of the peer's state
     /// is taken from later packets.
-    pub(super) fn handshake_ends(&mut self, peer: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
+    pub(super) fn complete_handshake(
+        &mut self,
+        peer: NodeId,
+        packet: &Packet,
+        turn: &mut Turn<'_>,
+    ) {
         let now = turn.now;
         let node = self.node_mut(peer);
-        node.acquaintance = Acquaintance::Known;
+        node.membership = Membership::Known;
         node.shard = packet.shard;
         node.pong_received = now;
         node.ping_sent = None;
         self.todo.save_config = true;
-        self.note(ClusterEvent::NodeMet { peer }, turn);
+        self.trace(ClusterEvent::NodeMet { peer }, turn);
     }
 
     /// Adds an unknown node that a known peer gossips about, unless it is blacklisted.
-    pub(super) fn hear_of(&mut self, stranger: NodeId, health: Health, turn: &mut Turn<'_>) {
+    pub(super) fn add_gossiped_node(
+        &mut self,
+        unknown: NodeId,
+        health: Health,
+        turn: &mut Turn<'_>,
+    ) {
         let now = seconds(turn.now);
         if self
-            .bans
+            .blacklist
             .iter()
-            .any(|ban| ban.node == stranger && ban.until >= now)
+            .any(|entry| entry.node == unknown && entry.until >= now)
         {
             return;
         }
-        let node = self.node_mut(stranger);
-        node.acquaintance = Acquaintance::Known;
+        let node = self.node_mut(unknown);
+        node.membership = Membership::Known;
         node.health = health;
         node.failed_at = turn.now;
-        self.note(ClusterEvent::NodeMet { peer: stranger }, turn);
+        self.trace(ClusterEvent::NodeMet { peer: unknown }, turn);
     }
 
     /// Repeats a MEET where needed, and drops a handshake that has exceeded the node timeout
     /// (`clusterNodeCronHandleReconnect`). Returns whether the peer is still in the table.
-    pub(super) fn follow_up_greeting(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> bool {
-        match self.node(peer).acquaintance {
-            Acquaintance::Stranger => false,
-            Acquaintance::Known => {
-                self.greet_again(peer, turn);
+    pub(super) fn check_handshake(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> bool {
+        match self.node(peer).membership {
+            Membership::Unknown => false,
+            Membership::Known => {
+                self.resend_meet(peer, turn);
                 true
             }
-            Acquaintance::Handshake { since } if turn.now.since(since) > patience(turn) => {
+            Membership::Handshake { since } if turn.now.since(since) > handshake_timeout(turn) => {
                 self.del_node(peer, turn);
                 false
             }
-            Acquaintance::Handshake { .. } => true,
+            Membership::Handshake { .. } => true,
         }
     }
 
     /// Sends a MEET to a peer that has had no inbound link for a while, since it may not know this
     /// node (PR 1307).
-    fn greet_again(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
-        let (now, patience) = (turn.now, patience(turn));
+    fn resend_meet(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+        let (now, handshake_timeout) = (turn.now, handshake_timeout(turn));
         let node = self.node(peer);
-        let waits = |since: Time| now.since(since) > patience;
+        let waits = |since: Time| now.since(since) > handshake_timeout;
         if turn.behaviour.cluster.greets_again
             && self.is_connected(peer)
-            && !node.is_connected_here
-            && waits(node.cut_off_at)
-            && waits(node.greeted_at)
+            && !node.has_inbound_link
+            && waits(node.inbound_freed_at)
+            && waits(node.meet_sent)
         {
-            self.node_mut(peer).greets = true;
-            self.send_ping(peer, Way::Out, BusKind::Meet, turn);
+            self.node_mut(peer).meet_pending = true;
+            self.send_ping(peer, BusDirection::Out, BusKind::Meet, turn);
         }
     }
 
@@ -160,7 +166,7 @@ impl Cluster {
             return Err(ErrorKind::ForgetMyself);
         }
         if !self.knows(peer) {
-            let banned = self.bans.iter().any(|ban| ban.node == peer);
+            let banned = self.blacklist.iter().any(|entry| entry.node == peer);
             return if banned && turn.behaviour.cluster.forgotten_by_all {
                 Ok(Reply::Ok)
             } else {
@@ -170,17 +176,17 @@ impl Cluster {
         if self.myself().replicaof == Some(peer) {
             return Err(ErrorKind::ForgetPrimary);
         }
-        self.forget(peer, seconds(turn.now) + BAN, turn);
+        self.forget(peer, seconds(turn.now) + BLACKLIST_TTL, turn);
         Ok(Reply::Ok)
     }
 
     fn forget(&mut self, peer: NodeId, until: u32, turn: &mut Turn<'_>) {
-        self.bans.retain(|ban| ban.node != peer);
-        self.bans.push(Ban { node: peer, until });
+        self.blacklist.retain(|entry| entry.node != peer);
+        self.blacklist.push(BlacklistEntry { node: peer, until });
         self.del_node(peer, turn);
         self.todo.update_state = true;
         self.todo.save_config = true;
-        self.note(ClusterEvent::NodeForgotten { peer }, turn);
+        self.trace(ClusterEvent::NodeForgotten { peer }, turn);
     }
 
     /// `clusterDelNode`
@@ -195,23 +201,25 @@ impl Cluster {
             }
         }
         self.free_link(peer, turn);
-        turn.effects.push(Effect::BusClose(peer, Way::In));
-        *self.node_mut(peer) = ClusterNode::stranger(peer, turn.now);
+        turn.effects.push(Effect::BusClose(peer, BusDirection::In));
+        *self.node_mut(peer) = ClusterNode::unknown(peer, turn.now);
     }
 
     /// Returns the blacklisted nodes with their remaining seconds, for a PING or PONG (7.2;
     /// `CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
     pub(super) fn forgotten(&self, turn: &Turn<'_>) -> Box<[(NodeId, u32)]> {
-        if self.bans.is_empty() || !turn.behaviour.cluster.forgotten_by_all {
+        if self.blacklist.is_empty() || !turn.behaviour.cluster.forgotten_by_all {
             return Box::default();
         }
         let now = seconds(turn.now);
-        let lasting = self.bans.iter().filter(|ban| ban.until >= now);
-        lasting.map(|ban| (ban.node, ban.until - now)).collect()
+        let lasting = self.blacklist.iter().filter(|entry| entry.until >= now);
+        lasting
+            .map(|entry| (entry.node, entry.until - now))
+            .collect()
     }
 
     /// Forgets the nodes that a packet lists as forgotten, except this node's primary.
-    pub(super) fn forget_with(&mut self, packet: &Packet, turn: &mut Turn<'_>) {
+    pub(super) fn process_forgotten_nodes(&mut self, packet: &Packet, turn: &mut Turn<'_>) {
         for (peer, left) in &packet.forgotten {
             if *peer != self.me && self.knows(*peer) && self.myself().replicaof != Some(*peer) {
                 self.forget(*peer, seconds(turn.now) + left, turn);

@@ -8,53 +8,53 @@ mod commands;
 mod cron;
 mod election;
 mod epochs;
-mod failing;
-mod formation;
+mod failure_detection;
+mod info;
 mod links;
-mod manual;
+mod manual_failover;
 mod membership;
 mod migrateslots;
 mod node;
-mod owners;
 mod packet;
 mod ping;
 mod process;
-mod query;
 mod rank;
 mod replica_migration;
+mod routing;
+mod slot_table;
+mod slot_update;
+mod startup;
 mod state;
-mod survey;
 #[cfg(test)]
 mod tests;
-mod update;
 mod vote;
 
 use std::sync::Arc;
 
-pub use self::formation::ClusterSpec;
+pub use self::info::{ClusterInfo, ClusterMember};
 pub use self::packet::Packets;
-pub use self::survey::{ClusterMember, ClusterSurvey};
+pub use self::startup::ClusterSpec;
 
 use self::election::Election;
-use self::formation::NodesConf;
-use self::manual::ManualFailover;
-use self::membership::Ban;
+use self::manual_failover::ManualFailover;
+use self::membership::BlacklistEntry;
 use self::node::ClusterNode;
-use self::owners::Owners;
+use self::slot_table::SlotTable;
+use self::startup::NodesConf;
 use super::blocked::RoleChange;
-use super::handshake::ReplState;
+use super::primary_link::ReplState;
 use super::{Effect, Server, Turn};
-use crate::valkey::address::{AddressBook, NodeId};
-use crate::valkey::hash_slot::{HashSlot, SlotRange};
-use crate::valkey::message::{BusMessage, LinkState};
-use crate::valkey::note::{Claim, ClusterEvent, ClusterHealth, Note};
-use crate::valkey::pause::{Actions, Purpose};
+use crate::valkey::pause::PausePurpose;
 use crate::valkey::slot_set::SlotSet;
+use crate::valkey::{
+    AddressBook, BusMessage, ClusterEvent, ClusterHealth, HashSlot, LinkState, NodeId, ServerEvent,
+    SlotClaim, SlotRange,
+};
 use rebound_engine::{Duration, Time};
 
 /// The direction of a cluster bus link. Each of two nodes opens one link to the other.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Way {
+pub enum BusDirection {
     /// The link that this node opened.
     Out,
     /// The link that the peer opened.
@@ -69,9 +69,9 @@ pub enum BusInput {
     /// The outbound link could not be established.
     Failed,
     /// A link closed.
-    Closed(Way),
+    Closed(BusDirection),
     /// A message arrived.
-    Message(Way, BusMessage),
+    Message(BusDirection, BusMessage),
 }
 
 /// The work deferred to `clusterBeforeSleep` (`CLUSTER_TODO_…`).
@@ -87,7 +87,7 @@ struct Todo {
 
 /// A change that the cluster state asks the server to make.
 #[derive(Clone, Debug, Hash)]
-enum Want {
+enum ServerAction {
     /// `replicationSetPrimary`
     SetPrimary {
         primary: NodeId,
@@ -106,7 +106,7 @@ enum Want {
 
 /// The server's replication state, copied for the cluster logic.
 #[derive(Copy, Clone, Debug, Default, Hash)]
-struct Outside {
+struct ServerView {
     /// `primary_repl_offset`
     offset: u64,
     /// `replicationGetReplicaOffset`
@@ -121,7 +121,7 @@ pub(super) struct Cluster {
     me: NodeId,
     spec: Arc<ClusterSpec>,
     nodes: Vec<ClusterNode>,
-    owners: Owners,
+    owners: SlotTable,
     /// `migrating_slots_to`
     migrating: Vec<(HashSlot, NodeId)>,
     /// `importing_slots_from`
@@ -142,8 +142,8 @@ pub(super) struct Cluster {
     awake: bool,
     /// The node has yet to broadcast its role after `CLUSTER REPLICATE`.
     announces: bool,
-    wants: Vec<Want>,
-    outside: Outside,
+    actions: Vec<ServerAction>,
+    server_view: ServerView,
     /// Runs of `clusterCron`.
     iteration: u64,
     /// `stats_pfail_nodes`
@@ -154,11 +154,11 @@ pub(super) struct Cluster {
     writable_from: Option<Time>,
     disk: NodesConf,
     /// `slot_migration_jobs`
-    jobs: Vec<migrateslots::Job>,
+    jobs: Vec<migrateslots::MigrationJob>,
     /// The slots that this process has imported by atomic migration.
     migrated: Vec<SlotRange>,
     /// `nodes_black_list`
-    bans: Vec<Ban>,
+    blacklist: Vec<BlacklistEntry>,
     /// The slots lost in the current update. It is a field so that its memory is reused.
     scratch: SlotSet,
 }
@@ -169,9 +169,9 @@ impl Cluster {
     }
 
     /// Returns the slots and epoch that the node advertises.
-    pub(super) fn claim(&self) -> Claim {
+    pub(super) fn claim(&self) -> SlotClaim {
         let own = self.myself();
-        Claim {
+        SlotClaim {
             slots: own.slots as u16,
             epoch: own.config_epoch as u32,
         }
@@ -207,8 +207,8 @@ impl Cluster {
         self.size / 2 + 1
     }
 
-    fn note(&self, what: ClusterEvent, turn: &mut Turn<'_>) {
-        turn.effects.push(Effect::Note(Note::Cluster(what)));
+    fn trace(&self, event: ClusterEvent, turn: &mut Turn<'_>) {
+        turn.effects.push(Effect::Note(ServerEvent::Cluster(event)));
     }
 
     /// Returns whether the next turn follows at once. `clusterSendMessage` (8.0.1,
@@ -248,27 +248,27 @@ impl Server {
         turn: &mut Turn<'_>,
         work: impl FnOnce(&mut Cluster, &mut Turn<'_>) -> R,
     ) -> R {
-        let outside = self.outside(turn);
+        let server_view = self.server_view(turn);
         let Some(cluster) = &mut self.cluster else {
             return R::default();
         };
-        cluster.outside = outside;
+        cluster.server_view = server_view;
         let result = work(cluster, turn);
-        if !cluster.wants.is_empty() {
-            let mut wants = std::mem::take(&mut cluster.wants);
-            for want in wants.drain(..) {
-                self.fulfil(want, turn);
+        if !cluster.actions.is_empty() {
+            let mut actions = std::mem::take(&mut cluster.actions);
+            for action in actions.drain(..) {
+                self.apply_action(action, turn);
             }
             if let Some(cluster) = &mut self.cluster {
-                cluster.wants = wants;
+                cluster.actions = actions;
             }
         }
         result
     }
 
-    fn fulfil(&mut self, want: Want, turn: &mut Turn<'_>) {
-        match want {
-            Want::SetPrimary { primary, full_sync } => {
+    fn apply_action(&mut self, action: ServerAction, turn: &mut Turn<'_>) {
+        match action {
+            ServerAction::SetPrimary { primary, full_sync } => {
                 let primary = AddressBook::of(primary);
                 self.replication_set_primary(primary, RoleChange::ClusterSetPrimary, turn);
                 if full_sync {
@@ -278,31 +278,27 @@ impl Server {
                     }
                 }
             }
-            Want::UnsetPrimary => self.replication_unset_primary(turn),
-            Want::PauseWrites { until } => {
-                let release =
-                    self.pause
-                        .pause(turn.now, Purpose::DuringFailover, until, Actions::WRITE_SET);
-                self.release(release, turn);
+            ServerAction::UnsetPrimary => self.replication_unset_primary(turn),
+            ServerAction::PauseWrites { until } => {
+                self.pause_writes(PausePurpose::DuringFailover, until, turn);
             }
-            Want::Unpause => {
-                let release = self.pause.unpause(turn.now, Purpose::DuringFailover);
-                self.release(release, turn);
+            ServerAction::Unpause => {
+                self.unpause(PausePurpose::DuringFailover, turn);
             }
-            Want::DeleteKeys(slots) => self.delete_keys_in(&slots, turn.now),
+            ServerAction::DeleteKeys(slots) => self.delete_keys_in(&slots, turn.now),
         }
     }
 
     /// Copies the replication state. The data age is in whole seconds of the host's clock, as in
     /// `clusterHandleReplicaFailover`.
-    fn outside(&self, turn: &Turn<'_>) -> Outside {
+    fn server_view(&self, turn: &Turn<'_>) -> ServerView {
         let connected = self.link.repl_state == ReplState::Connected;
         let since = if connected {
             Some(self.link.last_io)
         } else {
             self.link.down_since
         };
-        Outside {
+        ServerView {
             offset: self.offset,
             replica_offset: match (self.link.state(), self.cached) {
                 (LinkState::Up, _) => self.offset,
@@ -317,11 +313,11 @@ impl Server {
     pub(super) fn bus_input(&mut self, peer: NodeId, input: BusInput, turn: &mut Turn<'_>) {
         self.with_cluster(turn, |cluster, turn| match input {
             BusInput::Connected => cluster.link_connected(peer, turn),
-            BusInput::Failed | BusInput::Closed(Way::Out) => cluster.link_lost(peer),
-            BusInput::Closed(Way::In) => cluster.node_mut(peer).is_connected_here = false,
-            BusInput::Message(way, message) => {
-                cluster.node_mut(peer).is_connected_here |= way == Way::In;
-                cluster.process_packet(peer, way, message, turn);
+            BusInput::Failed | BusInput::Closed(BusDirection::Out) => cluster.link_lost(peer),
+            BusInput::Closed(BusDirection::In) => cluster.node_mut(peer).has_inbound_link = false,
+            BusInput::Message(direction, message) => {
+                cluster.node_mut(peer).has_inbound_link |= direction == BusDirection::In;
+                cluster.process_packet(peer, direction, message, turn);
             }
         });
     }

@@ -1,10 +1,8 @@
 //! An entry of the node table (`clusterNode`, 8.0.1, cluster_legacy.h).
 
-use super::membership::Acquaintance;
+use super::membership::Membership;
 use super::packet::SlotsId;
-use crate::valkey::address::NodeId;
-use crate::valkey::cluster_rules::FailureReports;
-use crate::valkey::message::BusMessage;
+use crate::valkey::{BusMessage, FailureReports, NodeId};
 use rebound_engine::{Duration, Time};
 
 /// A node's failure flag. At most one of `CLUSTER_NODE_PFAIL` and `CLUSTER_NODE_FAIL` is set.
@@ -21,7 +19,7 @@ pub(super) enum Health {
 
 /// The state of an outbound link (`link`).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) enum LinkState {
+pub(super) enum BusLinkState {
     #[default]
     None,
     /// Messages are queued until the link is established.
@@ -31,8 +29,8 @@ pub(super) enum LinkState {
 
 /// An outbound cluster bus link.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Link {
-    pub(super) state: LinkState,
+pub(super) struct BusLink {
+    pub(super) state: BusLinkState,
     /// `ctime`
     pub(super) opened_at: Time,
     /// Messages that wait for the link to be established.
@@ -48,7 +46,7 @@ pub(super) struct ClusterNode {
     pub(super) shard: NodeId,
     pub(super) health: Health,
     /// `CLUSTER_NODE_MIGRATE_TO`: the node is a valid target for replica migration.
-    pub(super) takes_replicas: bool,
+    pub(super) migrate_to: bool,
     /// `orphaned_time`: the time since which this primary has had no working replicas.
     pub(super) orphaned_at: Option<Time>,
     /// `fail_time`
@@ -75,16 +73,16 @@ pub(super) struct ClusterNode {
     pub(super) voted_at: Option<Time>,
     /// `fail_reports`: each reporter with the time of its latest report.
     reports: Vec<(NodeId, Time)>,
-    pub(super) acquaintance: Acquaintance,
+    pub(super) membership: Membership,
     /// `CLUSTER_NODE_MEET`: new links send MEET until the peer replies.
-    pub(super) greets: bool,
+    pub(super) meet_pending: bool,
     /// `meet_sent`
-    pub(super) greeted_at: Time,
+    pub(super) meet_sent: Time,
     /// `inbound_link_freed_time`
-    pub(super) cut_off_at: Time,
-    pub(super) link: Link,
+    pub(super) inbound_freed_at: Time,
+    pub(super) link: BusLink,
     /// `inbound_link`
-    pub(super) is_connected_here: bool,
+    pub(super) has_inbound_link: bool,
     /// The time of the last outbound connection attempt.
     pub(super) dialled_at: Option<Time>,
 }
@@ -95,7 +93,7 @@ impl ClusterNode {
             replicaof: None,
             shard,
             health: Health::Reachable,
-            takes_replicas: false,
+            migrate_to: false,
             orphaned_at: None,
             failed_at: Time::ZERO,
             nofailover: false,
@@ -110,27 +108,27 @@ impl ClusterNode {
             offset: 0,
             voted_at: None,
             reports: Vec::new(),
-            acquaintance: Acquaintance::Known,
-            greets: false,
-            greeted_at: Time::ZERO,
-            cut_off_at: Time::ZERO,
-            link: Link::default(),
-            is_connected_here: false,
+            membership: Membership::Known,
+            meet_pending: false,
+            meet_sent: Time::ZERO,
+            inbound_freed_at: Time::ZERO,
+            link: BusLink::default(),
+            has_inbound_link: false,
             dialled_at: None,
         }
     }
 
     /// Creates the record of a node that left the table at `since`.
-    pub(super) fn stranger(node: NodeId, since: Time) -> ClusterNode {
+    pub(super) fn unknown(node: NodeId, since: Time) -> ClusterNode {
         ClusterNode {
-            acquaintance: Acquaintance::Stranger,
-            cut_off_at: since,
+            membership: Membership::Unknown,
+            inbound_freed_at: since,
             ..ClusterNode::new(node)
         }
     }
 
-    pub(super) fn is_stranger(&self) -> bool {
-        self.acquaintance == Acquaintance::Stranger
+    pub(super) fn is_unknown(&self) -> bool {
+        self.membership == Membership::Unknown
     }
 
     /// Returns the time since the node's last PONG.
@@ -152,8 +150,8 @@ impl ClusterNode {
     }
 
     /// `clusterNodeAddFailureReport`
-    pub(super) fn add_report(&mut self, from: NodeId, kept: FailureReports, now: Time) {
-        let now = match kept {
+    pub(super) fn add_report(&mut self, from: NodeId, rule: FailureReports, now: Time) {
+        let now = match rule {
             FailureReports::OfAll | FailureReports::OfVoters => now,
             FailureReports::BySecond if self.is_failed() => return,
             FailureReports::BySecond => Time(now.0.next_multiple_of(Duration::secs(1).0)),
@@ -191,10 +189,10 @@ mod tests {
     fn reports_are_counted_once_for_each_reporter_and_grow_old() {
         let mut node = ClusterNode::new(NodeId(0));
         let timeout = Duration::secs(15);
-        let kept = FailureReports::OfAll;
-        node.add_report(NodeId(1), kept, Time(0));
-        node.add_report(NodeId(2), kept, Time(0) + Duration::secs(10));
-        node.add_report(NodeId(2), kept, Time(0) + Duration::secs(20));
+        let rule = FailureReports::OfAll;
+        node.add_report(NodeId(1), rule, Time(0));
+        node.add_report(NodeId(2), rule, Time(0) + Duration::secs(10));
+        node.add_report(NodeId(2), rule, Time(0) + Duration::secs(20));
         assert_eq!(node.count_reports(timeout, Time(0) + Duration::secs(30)), 2);
         assert_eq!(node.count_reports(timeout, Time(0) + Duration::secs(31)), 1);
         node.remove_report(NodeId(2));
@@ -204,16 +202,16 @@ mod tests {
     #[test]
     fn reports_by_second_count_up_to_a_second_longer() {
         let timeout = Duration::secs(1);
-        for (kept, until) in [
+        for (rule, until) in [
             (FailureReports::OfAll, 2_001),
             (FailureReports::BySecond, 3_000),
         ] {
             let mut node = ClusterNode::new(NodeId(0));
-            node.add_report(NodeId(1), kept, Time(0) + Duration::millis(1));
+            node.add_report(NodeId(1), rule, Time(0) + Duration::millis(1));
             let last = Time(0) + Duration::millis(until);
-            assert_eq!(node.count_reports(timeout, last), 1, "{kept:?}");
+            assert_eq!(node.count_reports(timeout, last), 1, "{rule:?}");
             let after = last + Duration::millis(1);
-            assert_eq!(node.count_reports(timeout, after), 0, "{kept:?}");
+            assert_eq!(node.count_reports(timeout, after), 0, "{rule:?}");
         }
     }
 }

@@ -6,10 +6,8 @@
 use std::ops::Range;
 
 use super::node::Health;
-use crate::valkey::address::NodeId;
-use crate::valkey::message::{BusKind, BusMessage, PacketId};
-use crate::valkey::note::VoteRefusal;
 use crate::valkey::slot_set::SlotSet;
+use crate::valkey::{BusKind, BusMessage, NodeId, PacketId, VoteRefusal};
 use rebound_engine::memory;
 
 /// The index of a slot bitmap in [`Packets`].
@@ -28,7 +26,7 @@ pub(super) struct Gossip {
 
 /// The payload of a packet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Body {
+pub(super) enum PacketBody {
     Nothing,
     /// The gossip of a PING or PONG, as a range of entries in [`Packets`].
     Gossip(Range<u32>),
@@ -67,7 +65,7 @@ pub(super) struct Packet {
     pub(super) slots: SlotsId,
     /// Blacklisted nodes with their remaining seconds (`CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
     pub(super) forgotten: Box<[(NodeId, u32)]>,
-    pub(super) body: Body,
+    pub(super) body: PacketBody,
 }
 
 /// The packets of a run, by [`PacketId`].
@@ -110,7 +108,7 @@ impl Packets {
     }
 
     /// Returns the index of the next gossip entry.
-    pub(super) fn gossip_begins(&self) -> u32 {
+    pub(super) fn gossip_len(&self) -> u32 {
         self.gossip.len() as u32
     }
 
@@ -120,7 +118,7 @@ impl Packets {
 
     /// Returns the range of the gossip entries added since `begin`.
     pub(super) fn gossip_since(&self, begin: u32) -> Range<u32> {
-        begin..self.gossip_begins()
+        begin..self.gossip_len()
     }
 
     pub(super) fn gossip(&self, index: u32) -> Gossip {
@@ -128,7 +126,7 @@ impl Packets {
     }
 
     /// Stores a packet, and returns the message that refers to it.
-    pub(super) fn keep(&mut self, kind: BusKind, packet: Packet) -> BusMessage {
+    pub(super) fn store(&mut self, kind: BusKind, packet: Packet) -> BusMessage {
         let sum = self.sum(kind, &packet);
         self.packets.push(packet);
         BusMessage {
@@ -150,7 +148,7 @@ impl Packets {
             | u64::from(packet.force_ack) << 2
             | u64::from(packet.up) << 3
             | u64::from(packet.primary_failed) << 4;
-        let mut sum = Sum(kind as u64);
+        let mut sum = PacketChecksum(kind as u64);
         sum.add(node(packet.sender) | packet.replicaof.map_or(0, node) << 20 | flags << 40);
         sum.add(packet.current_epoch);
         sum.add(packet.config_epoch);
@@ -161,20 +159,20 @@ impl Packets {
             sum.add(node(*peer) | u64::from(*left) << 32);
         }
         match &packet.body {
-            Body::Nothing => {}
-            Body::Gossip(range) => {
+            PacketBody::Nothing => {}
+            PacketBody::Gossip(range) => {
                 for index in range.clone() {
-                    let said = self.gossip(index);
+                    let entry = self.gossip(index);
                     sum.add(
-                        node(said.node)
-                            | (said.health as u64) << 20
-                            | u64::from(said.pong_received) << 32,
+                        node(entry.node)
+                            | (entry.health as u64) << 20
+                            | u64::from(entry.pong_received) << 32,
                     );
                 }
             }
-            Body::Fail(about) => sum.add(node(*about)),
-            Body::Refusal(epoch, why) => sum.add(*epoch << 8 | *why as u64),
-            Body::Update(about, epoch, slots) => {
+            PacketBody::Fail(about) => sum.add(node(*about)),
+            PacketBody::Refusal(epoch, why) => sum.add(*epoch << 8 | *why as u64),
+            PacketBody::Update(about, epoch, slots) => {
                 sum.add(node(*about));
                 sum.add(*epoch);
                 sum.add(self.slots[slots.0 as usize].1);
@@ -185,9 +183,9 @@ impl Packets {
 }
 
 /// A running checksum.
-struct Sum(u64);
+struct PacketChecksum(u64);
 
-impl Sum {
+impl PacketChecksum {
     fn add(&mut self, word: u64) {
         self.0 = (self.0.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     }
@@ -213,7 +211,7 @@ mod tests {
             offset: 1_000,
             slots,
             forgotten: Box::default(),
-            body: Body::Nothing,
+            body: PacketBody::Nothing,
         }
     }
 
@@ -241,20 +239,20 @@ mod tests {
             |packet: &mut Packet| packet.current_epoch = 5,
             |packet: &mut Packet| packet.config_epoch = 5,
             |packet: &mut Packet| packet.offset = 5,
-            |packet: &mut Packet| packet.body = Body::Fail(NodeId(3)),
-            |packet: &mut Packet| packet.body = Body::Refusal(4, VoteRefusal::OldEpoch),
-            |packet: &mut Packet| packet.body = Body::Refusal(4, VoteRefusal::AlreadyVoted),
+            |packet: &mut Packet| packet.body = PacketBody::Fail(NodeId(3)),
+            |packet: &mut Packet| packet.body = PacketBody::Refusal(4, VoteRefusal::OldEpoch),
+            |packet: &mut Packet| packet.body = PacketBody::Refusal(4, VoteRefusal::AlreadyVoted),
         ] {
             let mut other = plain.clone();
             change(&mut other);
             others.push(other);
         }
-        let sum = packets.keep(BusKind::Ping, plain.clone()).sum;
-        assert_eq!(packets.keep(BusKind::Ping, plain.clone()).sum, sum);
-        assert_ne!(packets.keep(BusKind::Pong, plain).sum, sum);
+        let sum = packets.store(BusKind::Ping, plain.clone()).sum;
+        assert_eq!(packets.store(BusKind::Ping, plain.clone()).sum, sum);
+        assert_ne!(packets.store(BusKind::Pong, plain).sum, sum);
         for other in others {
             assert_ne!(
-                packets.keep(BusKind::Ping, other.clone()).sum,
+                packets.store(BusKind::Ping, other.clone()).sum,
                 sum,
                 "{other:?}"
             );

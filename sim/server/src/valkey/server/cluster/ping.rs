@@ -2,13 +2,9 @@
 //! (`clusterBuildMessageHdr`, `clusterSendPing`, `clusterBroadcastPong`, 8.0.1, cluster_legacy.c).
 
 use super::node::Health;
-use super::packet::{Body, Gossip, Packet};
-use super::{Cluster, Way};
-use crate::valkey::address::NodeId;
-use crate::valkey::cluster_rules::GossipChoice;
-use crate::valkey::message::BusKind;
-use crate::valkey::note::ClusterHealth;
-use crate::valkey::server::Turn;
+use super::packet::{Gossip, Packet, PacketBody};
+use super::{BusDirection, Cluster};
+use crate::valkey::{BusKind, ClusterHealth, GossipChoice, NodeId, Turn};
 use rebound_engine::{Calm, Time};
 
 /// The recipients of `clusterBroadcastPong`.
@@ -27,12 +23,15 @@ pub(super) fn seconds(time: Time) -> u32 {
 
 impl Cluster {
     /// `clusterBuildMessageHdr`: a replica sends its primary's slots and epoch.
-    pub(super) fn packet(&mut self, body: Body, turn: &mut Turn<'_>) -> Packet {
+    pub(super) fn packet(&mut self, body: PacketBody, turn: &mut Turn<'_>) -> Packet {
         let primary = self.my_primary();
         let slots = self.slots_id(primary, turn.packets);
         let forgotten = match body {
-            Body::Gossip(_) => self.forgotten(turn),
-            Body::Nothing | Body::Fail(_) | Body::Update(..) | Body::Refusal(..) => Box::default(),
+            PacketBody::Gossip(_) => self.forgotten(turn),
+            PacketBody::Nothing
+            | PacketBody::Fail(_)
+            | PacketBody::Update(..)
+            | PacketBody::Refusal(..) => Box::default(),
         };
         let myself = self.myself();
         Packet {
@@ -47,9 +46,9 @@ impl Cluster {
             current_epoch: self.current_epoch,
             config_epoch: self.node(primary).config_epoch,
             offset: if myself.is_primary() {
-                self.outside.offset
+                self.server_view.offset
             } else {
-                self.outside.replica_offset
+                self.server_view.replica_offset
             },
             slots,
             forgotten,
@@ -59,21 +58,27 @@ impl Cluster {
 
     /// `clusterSendPing` gossips about a random tenth of the nodes, but at least three, and about
     /// all `PFAIL` nodes.
-    pub(super) fn send_ping(&mut self, peer: NodeId, way: Way, kind: BusKind, turn: &mut Turn<'_>) {
-        if way == Way::Out && kind == BusKind::Ping {
+    pub(super) fn send_ping(
+        &mut self,
+        peer: NodeId,
+        direction: BusDirection,
+        kind: BusKind,
+        turn: &mut Turn<'_>,
+    ) {
+        if direction == BusDirection::Out && kind == BusKind::Ping {
             self.node_mut(peer).ping_sent = Some(turn.now);
         }
         if kind == BusKind::Meet {
-            self.node_mut(peer).greeted_at = turn.now;
+            self.node_mut(peer).meet_sent = turn.now;
         }
-        let body = Body::Gossip(self.gossip_section(peer, turn));
+        let body = PacketBody::Gossip(self.gossip_section(peer, turn));
         let packet = self.packet(body, turn);
-        let message = turn.packets.keep(kind, packet);
-        self.send_message(peer, way, message, turn);
+        let message = turn.packets.store(kind, packet);
+        self.send_message(peer, direction, message, turn);
     }
 
     fn gossip_section(&self, peer: NodeId, turn: &mut Turn<'_>) -> std::ops::Range<u32> {
-        let begin = turn.packets.gossip_begins();
+        let begin = turn.packets.gossip_len();
         let count = self.count();
         let fresh = count.saturating_sub(2);
         let wanted = (count / 10).max(3).min(fresh) as u32;
@@ -82,9 +87,9 @@ impl Cluster {
             GossipChoice::InARow => self.gossip_in_a_row(peer, wanted, turn),
         }
         let mut left = self.pfail_nodes;
-        for place in self.others() {
-            if left > 0 && self.node(place).health == Health::PossiblyFailing {
-                self.push_gossip(place, turn);
+        for id in self.others() {
+            if left > 0 && self.node(id).health == Health::PossiblyFailing {
+                self.push_gossip(id, turn);
                 left -= 1;
             }
         }
@@ -93,11 +98,11 @@ impl Cluster {
 
     /// Returns whether a randomly picked node is included. The sender and receiver are not, nor are
     /// `PFAIL` nodes, which are appended anyway.
-    fn is_worth_gossip(&self, place: NodeId, peer: NodeId) -> bool {
-        place != self.me
-            && place != peer
-            && self.knows(place)
-            && self.node(place).health != Health::PossiblyFailing
+    fn should_gossip_about(&self, id: NodeId, peer: NodeId) -> bool {
+        id != self.me
+            && id != peer
+            && self.knows(id)
+            && self.node(id).health != Health::PossiblyFailing
     }
 
     /// Picks consecutive nodes. It scans two extra, in case the sender and receiver are among them.
@@ -107,12 +112,11 @@ impl Cluster {
         let row = first..first + u64::from(wanted) + 2;
         let row = row.map(|at| self.nth_node(at % count as u64, count));
         let row = row.take(count);
-        let worth = row.filter(|place| {
-            self.is_worth_gossip(*place, peer)
-                && (self.has_link(*place) || self.node(*place).slots > 0)
+        let worth = row.filter(|id| {
+            self.should_gossip_about(*id, peer) && (self.has_link(*id) || self.node(*id).slots > 0)
         });
-        for place in worth.take(wanted as usize) {
-            self.push_gossip(place, turn);
+        for id in worth.take(wanted as usize) {
+            self.push_gossip(id, turn);
         }
     }
 
@@ -124,25 +128,25 @@ impl Cluster {
         let mut chosen = 0;
         while fresh > 0 && chosen < wanted && left > 0 {
             left -= 1;
-            let place = self.nth_node(
+            let id = self.nth_node(
                 turn.chance.below("gossip", count as u64, Calm::InTurn),
                 count,
             );
-            if !self.is_worth_gossip(place, peer) {
+            if !self.should_gossip_about(id, peer) {
                 continue;
             }
-            if !self.has_link(place) && self.node(place).slots == 0 {
+            if !self.has_link(id) && self.node(id).slots == 0 {
                 fresh -= 1;
                 continue;
             }
             let range = turn.packets.gossip_since(begin);
             if range
                 .into_iter()
-                .any(|at| turn.packets.gossip(at).node == place)
+                .any(|at| turn.packets.gossip(at).node == id)
             {
                 continue;
             }
-            self.push_gossip(place, turn);
+            self.push_gossip(id, turn);
             fresh -= 1;
             chosen += 1;
         }
@@ -170,7 +174,7 @@ impl Cluster {
                 }
             };
             if meant && self.has_link(peer) {
-                self.send_ping(peer, Way::Out, BusKind::Pong, turn);
+                self.send_ping(peer, BusDirection::Out, BusKind::Pong, turn);
             }
         }
     }
@@ -178,16 +182,16 @@ impl Cluster {
     /// Sends a packet without a payload.
     pub(super) fn send_bare(&mut self, peer: NodeId, kind: BusKind, turn: &mut Turn<'_>) {
         if self.has_link(peer) {
-            let packet = self.packet(Body::Nothing, turn);
-            let message = turn.packets.keep(kind, packet);
-            self.send_message(peer, Way::Out, message, turn);
+            let packet = self.packet(PacketBody::Nothing, turn);
+            let message = turn.packets.store(kind, packet);
+            self.send_message(peer, BusDirection::Out, message, turn);
         }
     }
 
     /// `clusterSendFail`
     pub(super) fn send_fail(&mut self, about: NodeId, turn: &mut Turn<'_>) {
-        let packet = self.packet(Body::Fail(about), turn);
-        let message = turn.packets.keep(BusKind::Fail, packet);
+        let packet = self.packet(PacketBody::Fail(about), turn);
+        let message = turn.packets.store(BusKind::Fail, packet);
         self.broadcast(message, turn);
     }
 
@@ -198,8 +202,8 @@ impl Cluster {
         }
         let slots = turn.packets.keep_slots(&self.owners.claimed_by(about));
         let epoch = self.node(about).config_epoch;
-        let packet = self.packet(Body::Update(about, epoch, slots), turn);
-        let message = turn.packets.keep(BusKind::Update, packet);
-        self.send_message(peer, Way::Out, message, turn);
+        let packet = self.packet(PacketBody::Update(about, epoch, slots), turn);
+        let message = turn.packets.store(BusKind::Update, packet);
+        self.send_message(peer, BusDirection::Out, message, turn);
     }
 }

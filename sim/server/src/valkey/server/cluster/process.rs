@@ -1,13 +1,11 @@
 //! Handling of incoming packets (`clusterProcessPacket`, 8.0.1, cluster_legacy.c:3069).
 
-use super::node::{Health, LinkState};
-use super::packet::{Body, Packet};
-use super::{Cluster, Way};
-use crate::valkey::address::NodeId;
-use crate::valkey::cluster_rules::{News, StalePackets};
-use crate::valkey::message::{BusKind, BusMessage};
-use crate::valkey::note::ClusterEvent;
-use crate::valkey::server::Turn;
+use super::node::{BusLinkState, Health};
+use super::packet::{Packet, PacketBody};
+use super::{BusDirection, Cluster};
+use crate::valkey::{
+    BroadcastPolicy, BusKind, BusMessage, ClusterEvent, NodeId, StalePackets, Turn,
+};
 use rebound_engine::{Duration, Time};
 
 impl Cluster {
@@ -15,74 +13,77 @@ impl Cluster {
     pub(super) fn process_packet(
         &mut self,
         sender: NodeId,
-        way: Way,
+        direction: BusDirection,
         message: BusMessage,
         turn: &mut Turn<'_>,
     ) {
-        if way == Way::Out && self.node(sender).link.state != LinkState::Connected {
+        if direction == BusDirection::Out && self.node(sender).link.state != BusLinkState::Connected
+        {
             return;
         }
         let packet = turn.packets.get(message.packet).clone();
         debug_assert_eq!(packet.sender, sender);
         if !self.knows(sender) {
-            self.process_strangers_packet(sender, way, message.kind, &packet, turn);
+            self.process_packet_from_unknown(sender, direction, message.kind, &packet, turn);
             return;
         }
         self.read_header(sender, &packet, turn);
         match (message.kind, &packet.body) {
             (BusKind::Ping | BusKind::Meet, _) => {
-                self.send_ping(sender, way, BusKind::Pong, turn);
+                self.send_ping(sender, direction, BusKind::Pong, turn);
                 self.read_heartbeat(sender, &packet, turn);
             }
             (BusKind::Pong, _) => {
-                if way == Way::Out {
-                    self.pong_arrives(sender, turn);
+                if direction == BusDirection::Out {
+                    self.process_pong(sender, turn);
                 }
                 self.read_heartbeat(sender, &packet, turn);
             }
-            (BusKind::Fail, Body::Fail(about)) => self.fail_arrives(*about, turn),
+            (BusKind::Fail, PacketBody::Fail(about)) => self.process_fail(*about, turn),
             (BusKind::FailoverAuthRequest, _) => {
                 self.send_failover_auth_if_needed(sender, &packet, turn);
             }
-            (BusKind::FailoverAuthAck, _) => self.failover_auth_arrives(sender, &packet, turn),
-            (BusKind::FailoverAuthNack, Body::Refusal(epoch, why)) => {
+            (BusKind::FailoverAuthAck, _) => self.process_vote(sender, &packet, turn),
+            (BusKind::FailoverAuthNack, PacketBody::Refusal(epoch, why)) => {
                 // Versions before 9.2 do not know the message.
                 if turn.behaviour.cluster.refusal_is_told {
-                    self.failover_refusal_arrives(sender, (*epoch, *why), turn);
+                    self.process_vote_refusal(sender, *epoch, *why, turn);
                 }
             }
-            (BusKind::MfStart, _) => self.manual_failover_requested(sender, way, turn),
-            (BusKind::Update, Body::Update(about, epoch, slots)) => {
-                self.update_arrives(*about, *epoch, *slots, turn);
+            (BusKind::MfStart, _) => self.manual_failover_requested(sender, direction, turn),
+            (BusKind::Update, PacketBody::Update(about, epoch, slots)) => {
+                self.process_update(*about, *epoch, *slots, turn);
             }
             (
                 BusKind::Fail | BusKind::Update | BusKind::FailoverAuthNack,
-                Body::Nothing
-                | Body::Gossip(_)
-                | Body::Fail(_)
-                | Body::Update(..)
-                | Body::Refusal(..),
+                PacketBody::Nothing
+                | PacketBody::Gossip(_)
+                | PacketBody::Fail(_)
+                | PacketBody::Update(..)
+                | PacketBody::Refusal(..),
             ) => unreachable!("a packet is of the kind with which it was kept"),
         }
     }
 
     /// Handles a packet from an unknown node. A PING gets a PONG. Only a MEET, or the reply to this
     /// node's handshake, adds the sender. All other packets are ignored.
-    fn process_strangers_packet(
+    fn process_packet_from_unknown(
         &mut self,
         sender: NodeId,
-        way: Way,
+        direction: BusDirection,
         kind: BusKind,
         packet: &Packet,
         turn: &mut Turn<'_>,
     ) {
         match kind {
-            BusKind::Ping => self.send_ping(sender, way, BusKind::Pong, turn),
+            BusKind::Ping => self.send_ping(sender, direction, BusKind::Pong, turn),
             BusKind::Meet => {
-                self.meet_arrives(sender, turn);
-                self.send_ping(sender, way, BusKind::Pong, turn);
+                self.process_meet(sender, turn);
+                self.send_ping(sender, direction, BusKind::Pong, turn);
             }
-            BusKind::Pong if way == Way::Out => self.handshake_ends(sender, packet, turn),
+            BusKind::Pong if direction == BusDirection::Out => {
+                self.complete_handshake(sender, packet, turn)
+            }
             BusKind::Pong
             | BusKind::Fail
             | BusKind::FailoverAuthRequest
@@ -102,13 +103,13 @@ impl Cluster {
         if packet.replicaof.is_none() && packet.config_epoch > node.config_epoch {
             node.config_epoch = packet.config_epoch;
             self.todo.save_config = true;
-            self.epoch_was_taken(packet.config_epoch, turn);
+            self.reset_election_if_superseded(packet.config_epoch, turn);
         }
-        self.paused_offset_arrives(sender, packet);
+        self.record_paused_offset(sender, packet);
     }
 
     /// Handles the reply to this node's PING, which clears `PFAIL` and may clear `FAIL`.
-    fn pong_arrives(&mut self, sender: NodeId, turn: &mut Turn<'_>) {
+    fn process_pong(&mut self, sender: NodeId, turn: &mut Turn<'_>) {
         let node = self.node_mut(sender);
         // The first PONG answers the PING of a link that is new only in the model.
         if node.pong_received > Time::ZERO {
@@ -122,7 +123,7 @@ impl Cluster {
                 node.health = Health::Reachable;
                 self.todo.save_config = true;
                 self.todo.update_state = true;
-                self.note(ClusterEvent::Reachable { peer: sender }, turn);
+                self.trace(ClusterEvent::Reachable { peer: sender }, turn);
             }
             Health::Failing => self.clear_node_failure_if_needed(sender, turn),
         }
@@ -132,7 +133,7 @@ impl Cluster {
     fn read_heartbeat(&mut self, sender: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
         let was_replica = !self.node(sender).is_primary();
         let node = self.node_mut(sender);
-        node.greets = false;
+        node.meet_pending = false;
         node.nofailover = packet.nofailover;
         node.primary_failed = packet.primary_failed;
         match packet.replicaof {
@@ -160,7 +161,7 @@ impl Cluster {
         }
         self.handle_config_epoch_collision(sender, packet, turn);
         self.process_gossip_section(sender, packet, turn);
-        self.forget_with(packet, turn);
+        self.process_forgotten_nodes(packet, turn);
         self.node_mut(sender).shard = packet.shard;
     }
 
@@ -242,7 +243,8 @@ impl Cluster {
         if above != self.me {
             let full_sync = !self.in_my_shard(above);
             self.set_primary(above, true, full_sync, turn);
-            self.todo.broadcast |= turn.behaviour.cluster.news == News::AlsoOfSubReplicas;
+            self.todo.broadcast |=
+                turn.behaviour.cluster.news == BroadcastPolicy::AlsoOfSubReplicas;
             self.todo.save_config = true;
             self.todo.update_state = true;
         }

@@ -2,10 +2,7 @@
 //! cluster_legacy.c:4391; `clusterGetFailedPrimaryRank`, 8.1).
 
 use super::Cluster;
-use crate::valkey::address::NodeId;
-use crate::valkey::cluster_rules::{ClusterRules, ElectionDelay};
-use crate::valkey::defect::Defect;
-use crate::valkey::server::{Chance, Turn};
+use crate::valkey::{ClusterRules, Defect, ElectionDelay, NodeId, RandomSource, Turn};
 use rebound_engine::{Calm, Duration};
 
 /// The number of candidates that go before a replica.
@@ -27,7 +24,7 @@ impl Rank {
 /// The terms of an election's delay in milliseconds, as in `clusterHandleReplicaFailover`. The unit
 /// is fixed in 8.0.1, and follows the node timeout in 9.0.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct Wait {
+pub(super) struct DelayTerms {
     unit: u64,
     /// The extra delay of a replica without data.
     empty: u64,
@@ -36,17 +33,17 @@ pub(super) struct Wait {
 /// The fixed unit, which is also the upper limit of one that follows the node timeout.
 const HALF_A_SECOND: u64 = 500;
 
-impl Wait {
+impl DelayTerms {
     /// Returns the terms for a version, or `None` if computing them crashes that version.
-    pub(super) fn by(rules: &ClusterRules, node_timeout: Duration) -> Option<Wait> {
+    pub(super) fn new(rules: &ClusterRules, node_timeout: Duration) -> Option<DelayTerms> {
         match rules.election_delay {
-            ElectionDelay::HalfASecond => Some(Wait {
+            ElectionDelay::HalfASecond => Some(DelayTerms {
                 unit: HALF_A_SECOND,
                 empty: 0,
             }),
             ElectionDelay::ByNodeTimeout { survives_zero } => {
                 let unit = (node_timeout.0 / 1_000_000 / 30).min(HALF_A_SECOND);
-                (unit > 0 || survives_zero).then_some(Wait {
+                (unit > 0 || survives_zero).then_some(DelayTerms {
                     unit,
                     empty: HALF_A_SECOND,
                 })
@@ -61,12 +58,12 @@ impl Wait {
 
     /// Returns the random part of the delay. By default each node gets a different value, so that
     /// no two stand for election at once.
-    pub(super) fn by_chance(self, me: NodeId, chance: &mut dyn Chance) -> Duration {
+    pub(super) fn jitter(self, me: NodeId, chance: &mut dyn RandomSource) -> Duration {
         match self.unit {
             0 => Duration::ZERO,
             unit => {
-                let apart = Calm::Always(unit * u64::from(me.0) / 16);
-                Duration::millis(chance.below("election-wait", unit, apart))
+                let default = Calm::Always(unit * u64::from(me.0) / 16);
+                Duration::millis(chance.below("election-wait", unit, default))
             }
         }
     }
@@ -98,21 +95,21 @@ impl Cluster {
     }
 
     /// Returns the other replicas of the same primary.
-    fn rivals(&self) -> impl Iterator<Item = NodeId> + '_ {
+    fn siblings(&self) -> impl Iterator<Item = NodeId> + '_ {
         let primary = self.myself().replicaof;
-        let rival = move |node: &NodeId| self.node(*node).replicaof == primary;
-        self.others().filter(rival)
+        let sibling = move |node: &NodeId| self.node(*node).replicaof == primary;
+        self.others().filter(sibling)
     }
 
     /// `clusterGetReplicaRank` counts the siblings with a higher offset, or the same offset and a
     /// smaller ID (PR 762). Node IDs are random in Valkey, and in scenario order here.
     fn replica_rank(&self) -> u64 {
-        let mine = (self.outside.replica_offset, std::cmp::Reverse(self.me));
+        let mine = (self.server_view.replica_offset, std::cmp::Reverse(self.me));
         let better = |other: &NodeId| {
             let node = self.node(*other);
             !node.nofailover && (node.offset, std::cmp::Reverse(*other)) > mine
         };
-        self.rivals().filter(better).count() as u64
+        self.siblings().filter(better).count() as u64
     }
 
     /// `clusterGetFailedPrimaryRank` counts the recently failed primaries that have slots, a
@@ -120,19 +117,19 @@ impl Cluster {
     fn failed_primary_rank(&self, turn: &Turn<'_>) -> u64 {
         let config = &*turn.config;
         let factor = u64::from(config.cluster_replica_validity_factor);
-        let lately = config.cluster_node_timeout.times(factor);
+        let max_age = config.cluster_node_timeout.times(factor);
         let (shard, now) = (self.myself().shard, turn.now);
         let has_replica = |primary: NodeId| {
             let mut all = self.nodes.iter();
             all.any(|node| node.replicaof == Some(primary))
         };
-        let first = |place: &NodeId| {
-            let node = self.node(*place);
+        let first = |id: &NodeId| {
+            let node = self.node(*id);
             node.is_failed()
                 && node.votes()
                 && node.shard < shard
-                && (factor == 0 || now.since(node.failed_at) <= lately)
-                && has_replica(*place)
+                && (factor == 0 || now.since(node.failed_at) <= max_age)
+                && has_replica(*id)
         };
         self.others().filter(first).count() as u64
     }
@@ -143,9 +140,11 @@ impl Cluster {
         rules.best_replica_at_once
             && self.manual.end.is_none()
             && rank == Rank::BEST
-            && self.outside.replica_offset != 0
+            && self.server_view.replica_offset != 0
             && self.myself().primary_failed
-            && self.rivals().all(|rival| self.node(rival).primary_failed)
+            && self
+                .siblings()
+                .all(|sibling| self.node(sibling).primary_failed)
     }
 }
 
@@ -159,7 +158,7 @@ mod tests {
             replicas: 1,
             primaries: 1,
         };
-        let wait = |rules: &ClusterRules, secs| Wait::by(rules, Duration::secs(secs));
+        let wait = |rules: &ClusterRules, secs| DelayTerms::new(rules, Duration::secs(secs));
         let of = |rules, secs| {
             let wait = wait(rules, secs).expect("no crash");
             [wait.unit(), wait.of(second), wait.without_data(0)].map(|part| part.0 / 1_000_000)
@@ -175,9 +174,9 @@ mod tests {
     #[test]
     fn a_tiny_node_timeout_kills_only_9_0() {
         let tiny = Duration::millis(29);
-        assert_eq!(Wait::by(&ClusterRules::V9_0, tiny), None);
-        assert!(Wait::by(&ClusterRules::V9_0, Duration::millis(30)).is_some());
-        assert!(Wait::by(&ClusterRules::V9_1, tiny).is_some());
-        assert!(Wait::by(&ClusterRules::V8_1, tiny).is_some());
+        assert_eq!(DelayTerms::new(&ClusterRules::V9_0, tiny), None);
+        assert!(DelayTerms::new(&ClusterRules::V9_0, Duration::millis(30)).is_some());
+        assert!(DelayTerms::new(&ClusterRules::V9_1, tiny).is_some());
+        assert!(DelayTerms::new(&ClusterRules::V8_1, tiny).is_some());
     }
 }

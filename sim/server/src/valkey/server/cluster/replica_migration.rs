@@ -3,9 +3,7 @@
 
 use super::Cluster;
 use super::node::Health;
-use crate::valkey::address::NodeId;
-use crate::valkey::note::ClusterHealth;
-use crate::valkey::server::Turn;
+use crate::valkey::{ClusterHealth, NodeId, Turn};
 use rebound_engine::Duration;
 
 /// `CLUSTER_REPLICA_MIGRATION_DELAY`: the time for which a primary must have been orphaned.
@@ -23,30 +21,30 @@ impl Cluster {
         if let Some(before) = before
             && self.replicas(before).next().is_none()
         {
-            self.node_mut(before).takes_replicas = false;
+            self.node_mut(before).migrate_to = false;
         }
-        self.node_mut(node).takes_replicas = primary.is_none() && node != self.me;
+        self.node_mut(node).migrate_to = primary.is_none() && node != self.me;
         if let Some(primary) = primary {
-            self.node_mut(primary).takes_replicas = true;
+            self.node_mut(primary).migrate_to = true;
         }
     }
 
     /// Makes a primary that gets its first slot a migration target, if the cluster has any replicas
     /// (`clusterNodeSetSlotBit`, `clusterPrimariesHaveReplicas`).
-    pub(super) fn has_first_slot(&mut self, node: NodeId) {
+    pub(super) fn on_first_slot(&mut self, node: NodeId) {
         if self.nodes.iter().any(|node| node.replicaof.is_some()) {
-            self.node_mut(node).takes_replicas = true;
+            self.node_mut(node).migrate_to = true;
         }
     }
 
     /// Marks the initial migration targets: primaries with replicas and, after loading
     /// `nodes.conf`, primaries with slots that the file lists after a replica.
-    pub(super) fn find_who_takes_replicas(&mut self, loaded: bool) {
+    pub(super) fn mark_migration_targets(&mut self, loaded: bool) {
         let mut replicas = false;
         for node in (0..self.nodes.len() as u16).map(NodeId) {
             let has_some = self.replicas(node).next().is_some();
             let about = self.node_mut(node);
-            about.takes_replicas = has_some || loaded && replicas && about.slots > 0;
+            about.migrate_to = has_some || loaded && replicas && about.slots > 0;
             replicas |= about.replicaof.is_some();
         }
     }
@@ -68,7 +66,7 @@ impl Cluster {
         let about = self.node(node);
         about.is_primary()
             && !about.is_failed()
-            && about.takes_replicas
+            && about.migrate_to
             && self.working_replicas(node) == 0
     }
 

@@ -2,8 +2,7 @@
 
 use super::Cluster;
 use super::node::Health;
-use crate::valkey::note::{ClusterEvent, ClusterHealth};
-use crate::valkey::server::Turn;
+use crate::valkey::{ClusterEvent, ClusterHealth, Turn};
 use rebound_engine::Duration;
 
 /// `CLUSTER_WRITABLE_DELAY`: a restarted primary waits this long, so that it can learn that it has
@@ -53,6 +52,6 @@ impl Cluster {
             return;
         }
         self.state = state;
-        self.note(ClusterEvent::State { state }, turn);
+        self.trace(ClusterEvent::State { state }, turn);
     }
 }

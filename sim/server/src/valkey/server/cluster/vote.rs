@@ -1,14 +1,10 @@
 //! The voter's side of a cluster election (`clusterSendFailoverAuthIfNeeded`, 8.0.1,
 //! cluster_legacy.c:4286).
 
-use super::owners::SlotOwner;
-use super::packet::{Body, Packet};
-use super::{Cluster, Way};
-use crate::valkey::address::NodeId;
-use crate::valkey::defect::Defect;
-use crate::valkey::message::BusKind;
-use crate::valkey::note::{ClusterEvent, ClusterHealth, VoteRefusal};
-use crate::valkey::server::Turn;
+use super::packet::{Packet, PacketBody};
+use super::slot_table::SlotOwner;
+use super::{BusDirection, Cluster};
+use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, Defect, NodeId, Turn, VoteRefusal};
 
 impl Cluster {
     /// Handles a replica's vote request.
@@ -23,12 +19,12 @@ impl Cluster {
         }
         let epoch = request.current_epoch;
         if let Some(why) = self.refusal(sender, request, turn) {
-            let what = ClusterEvent::VoteRefused {
+            let event = ClusterEvent::VoteRefused {
                 to: sender,
                 epoch,
                 why,
             };
-            self.note(what, turn);
+            self.trace(event, turn);
             self.explain_refusal(sender, request, why, turn);
             return;
         }
@@ -38,7 +34,7 @@ impl Cluster {
         }
         self.todo.save_config = true;
         self.send_bare(sender, BusKind::FailoverAuthAck, turn);
-        self.note(ClusterEvent::Voted { to: sender, epoch }, turn);
+        self.trace(ClusterEvent::Voted { to: sender, epoch }, turn);
     }
 
     /// Sends the version's response to a refused request: an UPDATE with the slots' owner, then a
@@ -58,9 +54,9 @@ impl Cluster {
             self.send_update(sender, owner, turn);
         }
         if rules.refusal_is_told && self.has_link(sender) {
-            let packet = self.packet(Body::Refusal(request.current_epoch, why), turn);
-            let message = turn.packets.keep(BusKind::FailoverAuthNack, packet);
-            self.send_message(sender, Way::Out, message, turn);
+            let packet = self.packet(PacketBody::Refusal(request.current_epoch, why), turn);
+            let message = turn.packets.store(BusKind::FailoverAuthNack, packet);
+            self.send_message(sender, BusDirection::Out, message, turn);
         }
     }
 

@@ -1,25 +1,21 @@
 //! The source's side of a slot migration, from `CLUSTER MIGRATESLOTS` until it learns that the
 //! target owns the slots.
 
-use super::{End, Job, Owner};
-use crate::valkey::address::{AddressBook, NodeId};
-use crate::valkey::behaviour::Wording;
-use crate::valkey::command::Command;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::hash_slot::SlotRange;
-use crate::valkey::message::{Message, Reply, Request};
-use crate::valkey::pause::{Actions, Purpose};
-use crate::valkey::replication::{ReplOp, SnapshotId};
-use crate::valkey::server::cluster::manual;
+use super::{JobOwner, JobSide, MigrationJob};
+use crate::valkey::pause::PausePurpose;
+use crate::valkey::server::cluster::manual_failover;
 use crate::valkey::server::execute::stream_bytes;
 use crate::valkey::server::replicas::{Replica, ReplicaState};
-use crate::valkey::server::{Effect, Input, LinkNo, Server, Turn};
-use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
+use crate::valkey::{
+    AddressBook, Command, Effect, ErrorKind, ErrorWording, Input, LinkNo, Message,
+    MigrationFailure, MigrationStep, NodeId, ReplOp, Reply, Request, Server, SlotRange, SnapshotId,
+    SyncSlots, Turn,
+};
 use rebound_engine::{Duration, Time};
 
 /// `SLOT_EXPORT_…`
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-enum State {
+enum ExportState {
     Connecting,
     ReadAuthResponse,
     ReadEstablishResponse,
@@ -39,15 +35,15 @@ enum State {
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Export {
+pub(super) struct ExportJob {
     pub(super) link: LinkNo,
-    state: State,
+    state: ExportState,
     /// `mf_end`
     paused_until: Option<Time>,
     /// Writes that have not been sent.
     unsent: Vec<ReplOp>,
     /// The connection is lost.
-    is_cut: bool,
+    is_disconnected: bool,
 }
 
 /// The minimum time that writes stay paused after the source has granted the slots
@@ -58,63 +54,63 @@ const PROPAGATION: Duration = Duration::millis(2_000);
 /// `getClientOutputBufferMemoryUsage`, networking.c).
 const OWN_BUFFER: u64 = 16 * 1_024;
 
-impl Export {
+impl ExportJob {
     pub(super) fn pauses(&self) -> bool {
         self.paused_until.is_some()
     }
 
     pub(super) fn is_granted(&self) -> bool {
-        self.state == State::FailoverGranted
+        self.state == ExportState::FailoverGranted
     }
 
     pub(super) fn next_step(&self) -> Time {
         match self.state {
-            State::Snapshotting { until, .. } => until,
-            State::Connecting
-            | State::ReadAuthResponse
-            | State::ReadEstablishResponse
-            | State::WaitingToSnapshot
-            | State::Snapshotted
-            | State::Streaming
-            | State::WaitingToPause
-            | State::FailoverPaused
-            | State::FailoverGranted => Time::NEVER,
+            ExportState::Snapshotting { until, .. } => until,
+            ExportState::Connecting
+            | ExportState::ReadAuthResponse
+            | ExportState::ReadEstablishResponse
+            | ExportState::WaitingToSnapshot
+            | ExportState::Snapshotted
+            | ExportState::Streaming
+            | ExportState::WaitingToPause
+            | ExportState::FailoverPaused
+            | ExportState::FailoverGranted => Time::NEVER,
         }
     }
 
     pub(super) fn acknowledges(&self) -> bool {
         match self.state {
-            State::Connecting
-            | State::ReadAuthResponse
-            | State::ReadEstablishResponse
-            | State::Snapshotting { .. }
-            | State::Snapshotted
-            | State::FailoverGranted => false,
-            State::WaitingToSnapshot
-            | State::Streaming
-            | State::WaitingToPause
-            | State::FailoverPaused => true,
+            ExportState::Connecting
+            | ExportState::ReadAuthResponse
+            | ExportState::ReadEstablishResponse
+            | ExportState::Snapshotting { .. }
+            | ExportState::Snapshotted
+            | ExportState::FailoverGranted => false,
+            ExportState::WaitingToSnapshot
+            | ExportState::Streaming
+            | ExportState::WaitingToPause
+            | ExportState::FailoverPaused => true,
         }
     }
 
-    pub(super) fn send(&self, said: SyncSlots, turn: &mut Turn<'_>) {
-        let message = Message::own(Command::ClusterSyncSlots(said));
+    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut Turn<'_>) {
+        let message = Message::own(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::LinkSend(self.link, message));
     }
 
     /// Buffers a write to one of the slots, once the snapshot has started.
     pub(super) fn feed(&mut self, op: ReplOp) {
         match self.state {
-            State::Connecting
-            | State::ReadAuthResponse
-            | State::ReadEstablishResponse
-            | State::WaitingToSnapshot => {}
-            State::Snapshotting { .. }
-            | State::Snapshotted
-            | State::Streaming
-            | State::WaitingToPause
-            | State::FailoverPaused
-            | State::FailoverGranted => self.unsent.push(op),
+            ExportState::Connecting
+            | ExportState::ReadAuthResponse
+            | ExportState::ReadEstablishResponse
+            | ExportState::WaitingToSnapshot => {}
+            ExportState::Snapshotting { .. }
+            | ExportState::Snapshotted
+            | ExportState::Streaming
+            | ExportState::WaitingToPause
+            | ExportState::FailoverPaused
+            | ExportState::FailoverGranted => self.unsent.push(op),
         }
     }
 
@@ -126,7 +122,7 @@ impl Export {
 
     pub(super) fn close(&mut self, turn: &mut Turn<'_>) {
         self.paused_until = None;
-        if !self.is_cut {
+        if !self.is_disconnected {
             turn.effects.push(Effect::LinkClose(self.link));
         }
     }
@@ -141,8 +137,8 @@ impl Server {
         turn: &mut Turn<'_>,
     ) -> Reply {
         let unknown = match turn.behaviour.wording {
-            Wording::V6_2 => ErrorKind::UnknownMigrateSlotsOrArity,
-            Wording::V7_2 | Wording::V8 | Wording::V9_0 | Wording::V9_1 => {
+            ErrorWording::V6_2 => ErrorKind::UnknownMigrateSlotsOrArity,
+            ErrorWording::V7_2 | ErrorWording::V8 | ErrorWording::V9_0 | ErrorWording::V9_1 => {
                 ErrorKind::UnknownMigrateSlots
             }
         };
@@ -152,7 +148,8 @@ impl Server {
         let Some(cluster) = &self.cluster else {
             return Reply::Error(ErrorKind::ClusterDisabled);
         };
-        let exports = |job: &Job| matches!(job.end, End::Export(_)) && job.slots.overlaps(slots);
+        let exports =
+            |job: &MigrationJob| matches!(job.end, JobSide::Export(_)) && job.slots.overlaps(slots);
         let error = if let Some(error) = cluster.refuses_migration() {
             Some(error)
         } else if (cluster.owners.within(slots)).any(|(_, owner)| owner.is_none()) {
@@ -173,21 +170,21 @@ impl Server {
         }
         self.link.number.0 += 1;
         let link = self.link.number;
-        let job = Job {
+        let job = MigrationJob {
             slots,
             peer: target,
             heard_at: turn.now,
-            end: End::Export(Export {
+            end: JobSide::Export(ExportJob {
                 link,
-                state: State::Connecting,
+                state: ExportState::Connecting,
                 paused_until: None,
                 unsent: Vec::new(),
-                is_cut: false,
+                is_disconnected: false,
             }),
         };
         turn.effects
             .push(Effect::Dial(link, AddressBook::of(target)));
-        self.note_job(&job, MigrationStep::Exports, turn);
+        self.trace_job(&job, MigrationStep::Exports, turn);
         if let Some(cluster) = &mut self.cluster {
             cluster.jobs.push(job);
         }
@@ -204,7 +201,7 @@ impl Server {
             return;
         };
         self.with_jobs(turn, |server, job, turn| {
-            let End::Export(export) = &mut job.end else {
+            let JobSide::Export(export) = &mut job.end else {
                 return Ok(());
             };
             if export.link != link {
@@ -213,7 +210,7 @@ impl Server {
             job.heard_at = turn.now;
             match input {
                 Input::LinkConnected(_) if turn.config.primaryauth => {
-                    export.state = State::ReadAuthResponse;
+                    export.state = ExportState::ReadAuthResponse;
                     let auth = Message::own(Command::Auth);
                     turn.effects.push(Effect::LinkSend(link, auth));
                     Ok(())
@@ -222,13 +219,13 @@ impl Server {
                     server.establish(job.slots, export, turn);
                     Ok(())
                 }
-                Input::LinkMessage(_, message) => server.target_says(job, message, turn),
+                Input::LinkMessage(_, message) => server.process_target_message(job, message, turn),
                 Input::LinkFailed(..)
                 | Input::LinkClosed(_)
                 | Input::Request(..)
                 | Input::Closed(..)
                 | Input::Bus(..) => {
-                    export.is_cut = true;
+                    export.is_disconnected = true;
                     // The target may already own the slots, so writes stay paused until that is
                     // known.
                     if export.is_granted() {
@@ -241,39 +238,39 @@ impl Server {
         });
     }
 
-    fn establish(&self, slots: SlotRange, export: &mut Export, turn: &mut Turn<'_>) {
-        export.state = State::ReadEstablishResponse;
+    fn establish(&self, slots: SlotRange, export: &mut ExportJob, turn: &mut Turn<'_>) {
+        export.state = ExportState::ReadEstablishResponse;
         let source = self.node;
         export.send(SyncSlots::Establish { source, slots }, turn);
     }
 
     /// Handles a reply or a command from the target.
-    fn target_says(
+    fn process_target_message(
         &mut self,
-        job: &mut Job,
+        job: &mut MigrationJob,
         message: Message,
         turn: &mut Turn<'_>,
     ) -> Result<(), MigrationStep> {
-        let End::Export(export) = &mut job.end else {
+        let JobSide::Export(export) = &mut job.end else {
             return Ok(());
         };
-        let said = match message {
+        let subcommand = match message {
             Message::Reply { reply, .. } => {
                 if matches!(reply, Reply::Error(_)) {
                     return Err(MigrationStep::Fails(MigrationFailure::Refused));
                 }
-                if export.state == State::ReadAuthResponse {
+                if export.state == ExportState::ReadAuthResponse {
                     self.establish(job.slots, export, turn);
-                } else if export.state == State::ReadEstablishResponse {
-                    export.state = State::WaitingToSnapshot;
+                } else if export.state == ExportState::ReadEstablishResponse {
+                    export.state = ExportState::WaitingToSnapshot;
                     export.send(SyncSlots::Ack, turn);
                 }
                 return Ok(());
             }
             Message::Request(Request {
-                command: Command::ClusterSyncSlots(said),
+                command: Command::ClusterSyncSlots(subcommand),
                 ..
-            }) => said,
+            }) => subcommand,
             Message::Request(_)
             | Message::Stream(_)
             | Message::Snapshot(_)
@@ -282,21 +279,21 @@ impl Server {
                 return Ok(());
             }
         };
-        match (said, export.state) {
-            (SyncSlots::RequestPause, State::Snapshotted | State::Streaming) => {
-                export.state = State::WaitingToPause;
+        match (subcommand, export.state) {
+            (SyncSlots::RequestPause, ExportState::Snapshotted | ExportState::Streaming) => {
+                export.state = ExportState::WaitingToPause;
                 self.try_to_pause(job, turn);
             }
-            (SyncSlots::RequestFailover, State::FailoverPaused) => {
+            (SyncSlots::RequestFailover, ExportState::FailoverPaused) => {
                 if self.pause_is_over(export, turn) {
                     return Err(MigrationStep::Fails(MigrationFailure::PauseOver));
                 }
                 let until = turn.now + PROPAGATION;
                 export.paused_until = export.paused_until.max(Some(until));
-                self.pause_for_migration(until, turn);
-                export.state = State::FailoverGranted;
+                self.pause_writes(PausePurpose::DuringSlotMigration, until, turn);
+                export.state = ExportState::FailoverGranted;
                 export.send(SyncSlots::FailoverGranted, turn);
-                self.note_job(job, MigrationStep::Grants, turn);
+                self.trace_job(job, MigrationStep::Grants, turn);
             }
             _ => {}
         }
@@ -304,35 +301,29 @@ impl Server {
     }
 
     /// `slotExportTryDoPause`
-    fn try_to_pause(&mut self, job: &mut Job, turn: &mut Turn<'_>) {
-        let End::Export(export) = &mut job.end else {
+    fn try_to_pause(&mut self, job: &mut MigrationJob, turn: &mut Turn<'_>) {
+        let JobSide::Export(export) = &mut job.end else {
             return;
         };
         let unsent: u64 = export.unsent.iter().map(|op| stream_bytes(*op)).sum();
-        if export.state != State::WaitingToPause || unsent > OWN_BUFFER {
+        if export.state != ExportState::WaitingToPause || unsent > OWN_BUFFER {
             return;
         }
-        let until = turn.now + manual::timeout(turn).times(manual::PAUSE_MULT);
+        let until = turn.now + manual_failover::timeout(turn).times(manual_failover::PAUSE_MULT);
         export.paused_until = Some(until);
-        export.state = State::FailoverPaused;
+        export.state = ExportState::FailoverPaused;
         export.flush(turn);
         export.send(SyncSlots::Paused, turn);
-        self.pause_for_migration(until, turn);
-        self.note_job(job, MigrationStep::Pauses, turn);
-    }
-
-    fn pause_for_migration(&mut self, until: Time, turn: &mut Turn<'_>) {
-        let purpose = Purpose::DuringSlotMigration;
-        let release = self
-            .pause
-            .pause(turn.now, purpose, until, Actions::WRITE_SET);
-        self.release(release, turn);
+        self.pause_writes(PausePurpose::DuringSlotMigration, until, turn);
+        self.trace_job(job, MigrationStep::Pauses, turn);
     }
 
     /// `isSlotExportPauseTimedOut`
-    fn pause_is_over(&self, export: &Export, turn: &Turn<'_>) -> bool {
+    fn pause_is_over(&self, export: &ExportJob, turn: &Turn<'_>) -> bool {
         export.paused_until.is_none_or(|until| until < turn.now)
-            || !self.pause.is_for(turn.now, Purpose::DuringSlotMigration)
+            || !self
+                .pause
+                .is_for(turn.now, PausePurpose::DuringSlotMigration)
     }
 
     /// `hasActiveChildProcess`
@@ -343,18 +334,18 @@ impl Server {
 
     /// The steps that wait for `clusterCron`: starting the snapshot once no other child process
     /// runs, reaping its child, and retrying the pause.
-    pub(super) fn export_cron(&mut self, job: &mut Job, turn: &mut Turn<'_>) {
-        let End::Export(export) = &mut job.end else {
+    pub(super) fn export_cron(&mut self, job: &mut MigrationJob, turn: &mut Turn<'_>) {
+        let JobSide::Export(export) = &mut job.end else {
             return;
         };
-        if export.state == State::WaitingToSnapshot && !self.has_child() {
-            export.state = State::Snapshotting {
+        if export.state == ExportState::WaitingToSnapshot && !self.has_child() {
+            export.state = ExportState::Snapshotting {
                 until: turn.now + turn.config.snapshot_save,
-                snapshot: turn.snapshots.keep(&self.data),
+                snapshot: turn.snapshots.store(&self.data),
             };
-        } else if export.state == State::Snapshotted {
-            export.state = State::Streaming;
-        } else if export.state == State::WaitingToPause {
+        } else if export.state == ExportState::Snapshotted {
+            export.state = ExportState::Streaming;
+        } else if export.state == ExportState::WaitingToPause {
             self.try_to_pause(job, turn);
         }
     }
@@ -362,38 +353,38 @@ impl Server {
     /// `proceedWithSlotMigration`, including the effects of a change of slot ownership.
     pub(super) fn proceed_with_export(
         &mut self,
-        job: &mut Job,
-        owner: Owner,
+        job: &mut MigrationJob,
+        owner: JobOwner,
         turn: &mut Turn<'_>,
     ) -> Result<(), MigrationStep> {
-        let End::Export(export) = &mut job.end else {
+        let JobSide::Export(export) = &mut job.end else {
             return Ok(());
         };
         match owner {
-            Owner::Me => {}
-            Owner::Peer => return Err(MigrationStep::Succeeds),
-            Owner::Other => return Err(MigrationStep::Fails(MigrationFailure::OwnerChanged)),
+            JobOwner::Me => {}
+            JobOwner::Peer => return Err(MigrationStep::Succeeds),
+            JobOwner::Other => return Err(MigrationStep::Fails(MigrationFailure::OwnerChanged)),
         }
         match export.state {
-            State::Snapshotting { until, snapshot } if until <= turn.now => {
-                export.state = State::Snapshotted;
+            ExportState::Snapshotting { until, snapshot } if until <= turn.now => {
+                export.state = ExportState::Snapshotted;
                 export.send(SyncSlots::Snapshot(snapshot), turn);
             }
-            State::Streaming | State::WaitingToPause => export.flush(turn),
-            State::FailoverPaused if self.pause_is_over(export, turn) => {
+            ExportState::Streaming | ExportState::WaitingToPause => export.flush(turn),
+            ExportState::FailoverPaused if self.pause_is_over(export, turn) => {
                 return Err(MigrationStep::Fails(MigrationFailure::PauseOver));
             }
-            State::FailoverGranted if self.pause_is_over(export, turn) => {
+            ExportState::FailoverGranted if self.pause_is_over(export, turn) => {
                 return Err(MigrationStep::Fails(MigrationFailure::Unconfirmed));
             }
-            State::Connecting
-            | State::ReadAuthResponse
-            | State::ReadEstablishResponse
-            | State::WaitingToSnapshot
-            | State::Snapshotting { .. }
-            | State::Snapshotted
-            | State::FailoverPaused
-            | State::FailoverGranted => {}
+            ExportState::Connecting
+            | ExportState::ReadAuthResponse
+            | ExportState::ReadEstablishResponse
+            | ExportState::WaitingToSnapshot
+            | ExportState::Snapshotting { .. }
+            | ExportState::Snapshotted
+            | ExportState::FailoverPaused
+            | ExportState::FailoverGranted => {}
         }
         Ok(())
     }

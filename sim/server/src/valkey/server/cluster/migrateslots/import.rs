@@ -1,23 +1,18 @@
 //! The target's side of a slot migration, from `CLUSTER SYNCSLOTS ESTABLISH` until it owns the
 //! slots or has deleted the imported keys.
 
-use super::{End, Job, Owner};
-use crate::valkey::address::NodeId;
-use crate::valkey::command::Command;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::hash_slot::{HashSlot, SlotRange};
-use crate::valkey::message::{Message, Reply};
-use crate::valkey::note::ClusterEvent;
-use crate::valkey::replication::ReplOp;
+use super::{JobOwner, JobSide, MigrationJob};
 use crate::valkey::server::cluster::Cluster;
 use crate::valkey::server::cluster::ping::Audience;
-use crate::valkey::server::{ConnSlot, Effect, Server, Turn};
 use crate::valkey::slot_set::SlotSet;
-use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
+use crate::valkey::{
+    ClusterEvent, Command, ConnSlot, Effect, ErrorKind, HashSlot, Message, MigrationFailure,
+    MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots, Turn,
+};
 
 /// `SLOT_IMPORT_…`
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-enum State {
+enum ImportState {
     WaitAck,
     ReceiveSnapshot,
     WaitingForPaused,
@@ -26,18 +21,18 @@ enum State {
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Import {
+pub(super) struct ImportJob {
     pub(super) conn: ConnSlot,
-    state: State,
+    state: ImportState,
 }
 
-impl Import {
+impl ImportJob {
     pub(super) fn acknowledges(&self) -> bool {
-        self.state != State::WaitAck
+        self.state != ImportState::WaitAck
     }
 
-    pub(super) fn send(&self, said: SyncSlots, turn: &mut Turn<'_>) {
-        let message = Message::own(Command::ClusterSyncSlots(said));
+    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut Turn<'_>) {
+        let message = Message::own(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::Send(self.conn, message));
     }
 }
@@ -48,19 +43,19 @@ impl Server {
     pub(in crate::valkey::server) fn sync_slots_command(
         &mut self,
         conn: ConnSlot,
-        said: SyncSlots,
+        subcommand: SyncSlots,
         turn: &mut Turn<'_>,
     ) -> Option<Reply> {
-        if let SyncSlots::Establish { source, slots } = said {
+        if let SyncSlots::Establish { source, slots } = subcommand {
             return Some(self.establish_import(conn, source, slots, turn));
         }
         self.with_jobs(turn, |server, job, turn| match &job.end {
-            End::Import(import) if import.conn == conn => {
+            JobSide::Import(import) if import.conn == conn => {
                 job.heard_at = turn.now;
-                server.source_says(job, said, turn);
+                server.process_source_command(job, subcommand, turn);
                 Ok(())
             }
-            End::Import(_) | End::Export(_) => Ok(()),
+            JobSide::Import(_) | JobSide::Export(_) => Ok(()),
         });
         None
     }
@@ -79,7 +74,8 @@ impl Server {
         let Some(cluster) = &mut self.cluster else {
             return Reply::Error(ErrorKind::ClusterDisabled);
         };
-        let imports = |job: &Job| matches!(job.end, End::Import(_)) && job.slots.overlaps(slots);
+        let imports =
+            |job: &MigrationJob| matches!(job.end, JobSide::Import(_)) && job.slots.overlaps(slots);
         if let Some(error) = cluster.refuses_migration() {
             return Reply::Error(error);
         }
@@ -89,39 +85,44 @@ impl Server {
         if cluster.owners.of_all(slots) != Some(source) {
             return Reply::Error(ErrorKind::SyncSlotsOwner);
         }
-        let job = Job {
+        let job = MigrationJob {
             slots,
             peer: source,
             heard_at: turn.now,
-            end: End::Import(Import {
+            end: JobSide::Import(ImportJob {
                 conn,
-                state: State::WaitAck,
+                state: ImportState::WaitAck,
             }),
         };
         cluster.jobs.push(job.clone());
-        self.note_job(&job, MigrationStep::Imports, turn);
+        self.trace_job(&job, MigrationStep::Imports, turn);
         self.import_op(ReplOp::ImportBegins(slots), turn);
         Reply::Ok
     }
 
-    fn source_says(&mut self, job: &mut Job, said: SyncSlots, turn: &mut Turn<'_>) {
-        let End::Import(import) = &mut job.end else {
+    fn process_source_command(
+        &mut self,
+        job: &mut MigrationJob,
+        subcommand: SyncSlots,
+        turn: &mut Turn<'_>,
+    ) {
+        let JobSide::Import(import) = &mut job.end else {
             return;
         };
-        match (said, import.state) {
-            (SyncSlots::Ack, State::WaitAck) => import.state = State::ReceiveSnapshot,
-            (SyncSlots::Snapshot(snapshot), State::ReceiveSnapshot) => {
-                import.state = State::WaitingForPaused;
+        match (subcommand, import.state) {
+            (SyncSlots::Ack, ImportState::WaitAck) => import.state = ImportState::ReceiveSnapshot,
+            (SyncSlots::Snapshot(snapshot), ImportState::ReceiveSnapshot) => {
+                import.state = ImportState::WaitingForPaused;
                 import.send(SyncSlots::RequestPause, turn);
                 self.import_op(ReplOp::Import(snapshot, job.slots), turn);
             }
             (SyncSlots::Write(op), _) => self.import_op(op, turn),
-            (SyncSlots::Paused, State::WaitingForPaused) => {
-                import.state = State::FailoverRequested;
+            (SyncSlots::Paused, ImportState::WaitingForPaused) => {
+                import.state = ImportState::FailoverRequested;
                 import.send(SyncSlots::RequestFailover, turn);
             }
-            (SyncSlots::FailoverGranted, State::FailoverRequested) => {
-                import.state = State::FailoverGranted;
+            (SyncSlots::FailoverGranted, ImportState::FailoverRequested) => {
+                import.state = ImportState::FailoverGranted;
             }
             _ => {}
         }
@@ -129,16 +130,16 @@ impl Server {
 
     /// Applies an import operation and propagates it to the replicas.
     fn import_op(&mut self, op: ReplOp, turn: &Turn<'_>) {
-        self.carry_out_import(op, turn);
+        self.apply_import(op, turn);
         self.propagate(op);
     }
 
     /// Applies an import operation locally, on the target or on one of its replicas.
-    pub(in crate::valkey::server) fn carry_out_import(&mut self, op: ReplOp, turn: &Turn<'_>) {
+    pub(in crate::valkey::server) fn apply_import(&mut self, op: ReplOp, turn: &Turn<'_>) {
         if let (ReplOp::Import(snapshot, slots), Some(cluster)) = (op, &self.cluster) {
             let keys_per_tag = cluster.spec.keys_per_tag;
-            let is_one = |key| slots.contains(HashSlot::of_key(key, keys_per_tag));
-            self.data.import(turn.snapshots.get(snapshot), is_one);
+            let is_selected = |key| slots.contains(HashSlot::of_key(key, keys_per_tag));
+            self.data.import(turn.snapshots.get(snapshot), is_selected);
             return;
         }
         // A type mismatch is an application error, and leaves the key unchanged.
@@ -147,25 +148,25 @@ impl Server {
 
     pub(super) fn proceed_with_import(
         &mut self,
-        job: &mut Job,
-        owner: Owner,
+        job: &mut MigrationJob,
+        owner: JobOwner,
         turn: &mut Turn<'_>,
     ) -> Result<(), MigrationStep> {
-        let End::Import(import) = &job.end else {
+        let JobSide::Import(import) = &job.end else {
             return Ok(());
         };
         if self.primary.is_some() {
             return Err(MigrationStep::Fails(MigrationFailure::Demoted));
         }
         match (owner, import.state) {
-            (Owner::Me | Owner::Other, _) => {
+            (JobOwner::Me | JobOwner::Other, _) => {
                 Err(MigrationStep::Fails(MigrationFailure::OwnerChanged))
             }
-            (Owner::Peer, State::FailoverGranted) => {
+            (JobOwner::Peer, ImportState::FailoverGranted) => {
                 self.with_cluster(turn, |cluster, turn| cluster.take_slots(job.slots, turn));
                 Err(MigrationStep::Succeeds)
             }
-            (Owner::Peer, _) => Ok(()),
+            (JobOwner::Peer, _) => Ok(()),
         }
     }
 
@@ -175,7 +176,7 @@ impl Server {
         let Some(cluster) = &self.cluster else { return };
         let runs = |slots: &SlotRange| {
             let mut jobs = cluster.jobs.iter();
-            jobs.any(|job| matches!(job.end, End::Import(_)) && job.slots == *slots)
+            jobs.any(|job| matches!(job.end, JobSide::Import(_)) && job.slots == *slots)
         };
         let importing = self.data.importing().iter().copied();
         let over: Vec<SlotRange> = importing.filter(|slots| !runs(slots)).collect();
@@ -194,7 +195,7 @@ impl Cluster {
     /// Traces the migrations whose slots the node has just lost to `taker`. Slots that the node is
     /// exporting itself do not count.
     #[cold]
-    pub(in crate::valkey::server::cluster) fn note_undone_migrations(
+    pub(in crate::valkey::server::cluster) fn trace_undone_migrations(
         &mut self,
         taker: NodeId,
         turn: &mut Turn<'_>,
@@ -202,10 +203,12 @@ impl Cluster {
         let mut migrated = std::mem::take(&mut self.migrated);
         migrated.retain(|slots| {
             let is_lost = slots.iter().any(|slot| self.scratch.contains(slot));
-            let gives = |job: &Job| matches!(job.end, End::Export(_)) && job.slots.overlaps(*slots);
+            let gives = |job: &MigrationJob| {
+                matches!(job.end, JobSide::Export(_)) && job.slots.overlaps(*slots)
+            };
             if is_lost && !self.jobs.iter().any(gives) {
                 let (slots, peer, step) = (*slots, taker, MigrationStep::Undone);
-                self.note(ClusterEvent::SlotMigration { slots, peer, step }, turn);
+                self.trace(ClusterEvent::SlotMigration { slots, peer, step }, turn);
             }
             !is_lost
         });

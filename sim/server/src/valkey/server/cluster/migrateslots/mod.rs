@@ -8,40 +8,35 @@ mod export;
 mod import;
 
 use super::Cluster;
-use crate::valkey::address::NodeId;
-use crate::valkey::behaviour::Wording;
-use crate::valkey::error::ErrorKind;
-use crate::valkey::hash_slot::{HashSlot, SlotRange};
-use crate::valkey::message::Reply;
-use crate::valkey::note::ClusterEvent;
-use crate::valkey::pause::Purpose;
-use crate::valkey::replication::ReplOp;
-use crate::valkey::server::{ConnSlot, Server, Turn};
-use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
-use export::Export;
-use import::Import;
+use crate::valkey::pause::PausePurpose;
+use crate::valkey::{
+    ClusterEvent, ConnSlot, ErrorKind, ErrorWording, HashSlot, MigrationFailure, MigrationStep,
+    NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots, Turn,
+};
+use export::ExportJob;
+use import::ImportJob;
 use rebound_engine::Time;
 
 /// One end of a migration (`slotMigrationJob`).
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Job {
+pub(super) struct MigrationJob {
     slots: SlotRange,
     /// The node at the other end.
     peer: NodeId,
     /// The time of the last message from the peer.
     heard_at: Time,
-    end: End,
+    end: JobSide,
 }
 
 #[derive(Clone, Debug, Hash)]
-enum End {
-    Export(Export),
-    Import(Import),
+enum JobSide {
+    Export(ExportJob),
+    Import(ImportJob),
 }
 
 /// The current owner of a job's slots.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Owner {
+enum JobOwner {
     Me,
     Peer,
     Other,
@@ -51,11 +46,11 @@ enum Owner {
 const ACK_PERIOD: u64 = 10;
 
 impl Cluster {
-    fn owner_of(&self, job: &Job) -> Owner {
+    fn owner_of(&self, job: &MigrationJob) -> JobOwner {
         match self.owners.of_all(job.slots) {
-            Some(owner) if owner == self.me => Owner::Me,
-            Some(owner) if owner == job.peer => Owner::Peer,
-            Some(_) | None => Owner::Other,
+            Some(owner) if owner == self.me => JobOwner::Me,
+            Some(owner) if owner == job.peer => JobOwner::Peer,
+            Some(_) | None => JobOwner::Other,
         }
     }
 
@@ -73,15 +68,15 @@ impl Cluster {
     }
 
     /// Returns whether this node has granted slots to a target and does not know the outcome yet.
-    pub(super) fn lets_slots_go(&self) -> bool {
-        self.jobs.iter().any(Job::is_granted)
+    pub(super) fn has_granted_export(&self) -> bool {
+        self.jobs.iter().any(MigrationJob::is_granted)
     }
 
     /// Returns the time of the next job step that needs no input.
     pub(in crate::valkey::server) fn next_migration_step(&self) -> Time {
         let steps = self.jobs.iter().map(|job| match &job.end {
-            End::Export(export) => export.next_step(),
-            End::Import(_) => Time::NEVER,
+            JobSide::Export(export) => export.next_step(),
+            JobSide::Import(_) => Time::NEVER,
         });
         steps.min().unwrap_or(Time::NEVER)
     }
@@ -92,7 +87,7 @@ impl Cluster {
         if let (false, Some(key)) = (self.jobs.is_empty(), op.key()) {
             let slot = HashSlot::of_key(key, self.spec.keys_per_tag);
             for job in self.jobs.iter_mut().filter(|job| job.slots.contains(slot)) {
-                if let End::Export(export) = &mut job.end {
+                if let JobSide::Export(export) = &mut job.end {
                     export.feed(op);
                 }
             }
@@ -105,13 +100,13 @@ impl Server {
     fn with_jobs(
         &mut self,
         turn: &mut Turn<'_>,
-        mut goes_on: impl FnMut(&mut Server, &mut Job, &mut Turn<'_>) -> Result<(), MigrationStep>,
+        mut step: impl FnMut(&mut Server, &mut MigrationJob, &mut Turn<'_>) -> Result<(), MigrationStep>,
     ) {
         let Some(cluster) = &mut self.cluster else {
             return;
         };
         let mut jobs = std::mem::take(&mut cluster.jobs);
-        jobs.retain_mut(|job| match goes_on(self, job, turn) {
+        jobs.retain_mut(|job| match step(self, job, turn) {
             Ok(()) => true,
             Err(how) => {
                 self.finish_job(job, how, turn);
@@ -127,29 +122,29 @@ impl Server {
     }
 
     /// `finishSlotMigrationJob`. The keys of a failed import are deleted before the turn ends.
-    fn finish_job(&mut self, job: &mut Job, how: MigrationStep, turn: &mut Turn<'_>) {
-        self.note_job(job, how, turn);
+    fn finish_job(&mut self, job: &mut MigrationJob, how: MigrationStep, turn: &mut Turn<'_>) {
+        self.trace_job(job, how, turn);
         match &mut job.end {
-            End::Export(export) => export.close(turn),
-            End::Import(import) => self.close_asap(import.conn),
+            JobSide::Export(export) => export.close(turn),
+            JobSide::Import(import) => self.close_asap(import.conn),
         }
     }
 
-    fn note_job(&self, job: &Job, step: MigrationStep, turn: &mut Turn<'_>) {
+    fn trace_job(&self, job: &MigrationJob, step: MigrationStep, turn: &mut Turn<'_>) {
         if let Some(cluster) = &self.cluster {
-            let Job { slots, peer, .. } = *job;
-            cluster.note(ClusterEvent::SlotMigration { slots, peer, step }, turn);
+            let MigrationJob { slots, peer, .. } = *job;
+            cluster.trace(ClusterEvent::SlotMigration { slots, peer, step }, turn);
         }
     }
 
     /// `slotExportTryUnpause`
     fn unpause_after_exports(&mut self, turn: &mut Turn<'_>) {
-        let purpose = Purpose::DuringSlotMigration;
+        let purpose = PausePurpose::DuringSlotMigration;
         let Some(cluster) = &self.cluster else { return };
-        let pauses = |job: &Job| matches!(&job.end, End::Export(export) if export.pauses());
+        let pauses =
+            |job: &MigrationJob| matches!(&job.end, JobSide::Export(export) if export.pauses());
         if self.pause.is_for(turn.now, purpose) && !cluster.jobs.iter().any(pauses) {
-            let release = self.pause.unpause(turn.now, purpose);
-            self.release(release, turn);
+            self.unpause(purpose, turn);
         }
     }
 
@@ -186,15 +181,15 @@ impl Server {
                 };
                 let owner = cluster.owner_of(job);
                 match &job.end {
-                    End::Export(_) => server.proceed_with_export(job, owner, turn),
-                    End::Import(_) => server.proceed_with_import(job, owner, turn),
+                    JobSide::Export(_) => server.proceed_with_export(job, owner, turn),
+                    JobSide::Import(_) => server.proceed_with_import(job, owner, turn),
                 }
             });
         }
         // A command can also end the migration that a manual failover waits for.
         let waits = |cluster: &Cluster| cluster.manual_failover_waits();
         if self.cluster.as_deref().is_some_and(waits) {
-            self.with_cluster(turn, Cluster::take_up_manual_failover);
+            self.with_cluster(turn, Cluster::resume_manual_failover);
         }
         if !self.data.importing().is_empty() && self.primary.is_none() {
             self.clean_up_imports(turn);
@@ -206,7 +201,8 @@ impl Server {
         &self,
         link: crate::valkey::server::LinkNo,
     ) -> bool {
-        let is = |job: &Job| matches!(&job.end, End::Export(export) if export.link == link);
+        let is =
+            |job: &MigrationJob| matches!(&job.end, JobSide::Export(export) if export.link == link);
         let cluster = self.cluster.as_ref();
         cluster.is_some_and(|cluster| cluster.jobs.iter().any(is))
     }
@@ -216,10 +212,10 @@ impl Server {
         let Some(cluster) = &self.cluster else { return };
         if !cluster.jobs.is_empty() {
             self.with_jobs(turn, |_, job, _| match &job.end {
-                End::Import(import) if import.conn == conn => {
+                JobSide::Import(import) if import.conn == conn => {
                     Err(MigrationStep::Fails(MigrationFailure::Disconnected))
                 }
-                End::Import(_) | End::Export(_) => Ok(()),
+                JobSide::Import(_) | JobSide::Export(_) => Ok(()),
             });
         }
     }
@@ -237,19 +233,21 @@ impl Server {
         turn: &mut Turn<'_>,
     ) -> Reply {
         let unknown = match turn.behaviour.wording {
-            Wording::V6_2 => ErrorKind::UnknownCancelOrArity,
-            Wording::V7_2 | Wording::V8 | Wording::V9_0 | Wording::V9_1 => ErrorKind::UnknownCancel,
+            ErrorWording::V6_2 => ErrorKind::UnknownCancelOrArity,
+            ErrorWording::V7_2 | ErrorWording::V8 | ErrorWording::V9_0 | ErrorWording::V9_1 => {
+                ErrorKind::UnknownCancel
+            }
         };
         if let Some(error) = self.lacks_slot_migration(unknown, turn) {
             return Reply::Error(error);
         }
         let mut cancelled = false;
         self.with_jobs(turn, |_, job, _| match &job.end {
-            End::Export(_) => {
+            JobSide::Export(_) => {
                 cancelled = true;
                 Err(MigrationStep::Fails(MigrationFailure::Cancelled))
             }
-            End::Import(_) => Ok(()),
+            JobSide::Import(_) => Ok(()),
         });
         if cancelled {
             Reply::Ok
@@ -270,17 +268,17 @@ impl Server {
     }
 }
 
-impl Job {
+impl MigrationJob {
     fn is_granted(&self) -> bool {
-        matches!(&self.end, End::Export(export) if export.is_granted())
+        matches!(&self.end, JobSide::Export(export) if export.is_granted())
     }
 
     /// Sends an `ACK`, if the job's state allows one (`canSlotMigrationJobSendAck`).
     fn acknowledge(&self, turn: &mut Turn<'_>) {
         match &self.end {
-            End::Export(export) if export.acknowledges() => export.send(SyncSlots::Ack, turn),
-            End::Import(import) if import.acknowledges() => import.send(SyncSlots::Ack, turn),
-            End::Export(_) | End::Import(_) => {}
+            JobSide::Export(export) if export.acknowledges() => export.send(SyncSlots::Ack, turn),
+            JobSide::Import(import) if import.acknowledges() => import.send(SyncSlots::Ack, turn),
+            JobSide::Export(_) | JobSide::Import(_) => {}
         }
     }
 }

@@ -1,0 +1,177 @@
+//! Former names of public items, kept for API compatibility.
+
+use crate::sentinel::{
+    ConnSlot, Hello, HelloId, HelloLog, InstanceId, Sentinel, SentinelEvent, SentinelInfo,
+};
+use crate::valkey::{
+    Behaviour, BehaviourRule, Belief, CannotFailOver, Config, Defect, ElectionReset, ElementLog,
+    Elements, InfoFields, InfoFieldsId, InfoFieldsLog, MigrationFailure, NodeId, Remedy,
+    RemedyAxis, ReplId, Server, Topologies, TopologyId, TopologyRange, Value, VoteRefusal,
+};
+use rebound_engine::Time;
+
+pub mod valkey {
+    pub use crate::valkey::{
+        BaseVersion as Base, BehaviourRule as Rule, BroadcastPolicy as News, BusDirection as Way,
+        CallOutcome as Outcome, ClusterInfo as ClusterSurvey, Dataset as Data,
+        DropCause as Replaced, DroppedWrites as Dropped, ErrorWording as Wording,
+        HostClock as Clock, InfoFields as Particulars, InfoFieldsId as ParticularsId,
+        InfoFieldsLog as ParticularsLog, ManualFailoverEnd as ManualEnd, RandomSource as Chance,
+        RemedyAxis as Axis, ReplicaInfo as ReplicaSurvey, ReplicationInfo as ReplicationSurvey,
+        ServerEvent as Note, SlotClaim as Claim, StartMode as Start,
+    };
+}
+
+pub mod sentinel {
+    pub use crate::sentinel::{
+        FailoverMode as Way, HelloLog as Hellos, InstanceId as Party, InstanceInfo as Watched,
+        SentinelEvent as Note, SentinelInfo as Survey, SentinelQuery as Query,
+        SentinelRelease as Release, SentinelReply as Answer, SentinelTimers as Timers,
+    };
+}
+
+pub mod text {
+    pub use crate::text::{escape as plain, is_unprintable as is_unseen, truncate as cut};
+}
+
+impl Behaviour {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `compatible_remedies`")]
+    pub fn open_to(&self) -> Vec<Remedy> {
+        self.compatible_remedies()
+    }
+}
+
+impl BehaviourRule {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `swap_in`")]
+    pub fn of_other(&self, behaviour: &Behaviour, other: &Behaviour) -> &'static Behaviour {
+        self.swap_in(behaviour, other)
+    }
+}
+
+impl CannotFailOver {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `describe`")]
+    pub fn in_words(self) -> &'static str {
+        self.describe()
+    }
+}
+
+impl ConnSlot {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `instance`")]
+    pub const fn who(self) -> InstanceId {
+        self.instance()
+    }
+}
+
+impl Defect {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `description`")]
+    pub fn what(self) -> &'static str {
+        self.description()
+    }
+}
+
+impl ElectionReset {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `describe`")]
+    pub fn in_words(self) -> &'static str {
+        self.describe()
+    }
+}
+
+impl ElementLog {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `store`")]
+    pub fn keep(&mut self, values: impl Iterator<Item = Value>) -> Elements {
+        self.store(values)
+    }
+}
+
+impl HelloLog {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `intern`")]
+    pub fn keep(&mut self, hello: Hello) -> HelloId {
+        self.intern(hello)
+    }
+}
+
+impl InfoFieldsLog {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `intern`")]
+    pub fn keep(&mut self, fields: InfoFields) -> InfoFieldsId {
+        self.intern(fields)
+    }
+}
+
+impl MigrationFailure {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `describe`")]
+    pub fn in_words(self) -> &'static str {
+        self.describe()
+    }
+}
+
+impl RemedyAxis {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `description`")]
+    pub const fn words(self) -> &'static str {
+        self.description()
+    }
+}
+
+impl ReplId {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `new`")]
+    pub fn made(node: NodeId, number: u32) -> ReplId {
+        ReplId::new(node, number)
+    }
+}
+
+impl Sentinel {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `report`")]
+    pub fn survey(&self, now: Time) -> SentinelInfo<'_> {
+        self.report(now)
+    }
+}
+
+impl SentinelEvent {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `is_process_event`")]
+    pub const fn is_of_process(self) -> bool {
+        self.is_process_event()
+    }
+}
+
+impl Server {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `replication_status`")]
+    pub fn belief(&self) -> Belief {
+        self.replication_status()
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `canonicalize`")]
+    pub fn forget_the_past(&mut self, now: Time, config: &Config) {
+        self.canonicalize(now, config)
+    }
+}
+
+impl Topologies {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `intern`")]
+    pub fn keep(&mut self, ranges: Vec<TopologyRange>) -> TopologyId {
+        self.intern(ranges)
+    }
+}
+
+impl VoteRefusal {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `describe`")]
+    pub fn in_words(self) -> &'static str {
+        self.describe()
+    }
+}

@@ -1,0 +1,87 @@
+//! Commands that Sentinel serves to other Sentinels and to clients (`sentinelCommand`, 8.0.1).
+
+use super::interface::{Context, Effect, PeerSlot};
+use super::{EVENTS, InstanceId, Sentinel, SentinelEvent, SentinelQuery, SentinelReply};
+use crate::valkey::{Command, ConnSlot, ErrorKind, Reply, Request, Tag};
+
+impl Sentinel {
+    /// Handles a request on an incoming connection.
+    pub(super) fn handle_request(
+        &mut self,
+        peer: PeerSlot,
+        request: Request,
+        ctx: &mut Context<'_>,
+    ) {
+        let command = request.command;
+        let reply = if command == Command::Ping {
+            Reply::Pong
+        } else if let Command::Hello(hello) = command {
+            // `sentinelPublishCommand`: a hello message sent directly by a peer.
+            let hello = ctx.hellos.get(hello);
+            self.process_hello(hello, ctx);
+            Reply::Int(1)
+        } else if command == Command::Subscribe(EVENTS) {
+            self.set_subscriber(peer, true);
+            Reply::Subscribed
+        } else if let Command::Sentinel(query) = command {
+            Reply::Sentinel(self.answer_query(query, ctx))
+        } else {
+            Reply::Error(ErrorKind::UnknownCommand)
+        };
+        ctx.effects.push(Effect::Answer(peer, request.tag, reply));
+    }
+
+    fn answer_query(&mut self, query: SentinelQuery, ctx: &mut Context<'_>) -> SentinelReply {
+        let primary = &self.instances[self.primary_index()];
+        match query {
+            SentinelQuery::IsPrimaryDown {
+                primary: asked,
+                epoch,
+                candidate,
+            } => {
+                let known = asked == self.primary;
+                let down = known && primary.down && self.tilt.is_none();
+                let vote = match candidate.filter(|_| known) {
+                    Some(candidate) => self.vote_for(epoch, candidate, ctx),
+                    None => None,
+                };
+                SentinelReply::PrimaryDown { down, vote }
+            }
+            SentinelQuery::PrimaryAddress => SentinelReply::Primary {
+                node: self.current_primary(),
+                down: false,
+                failing_over: false,
+            },
+            SentinelQuery::Primaries => SentinelReply::Primary {
+                node: self.primary,
+                down: primary.down || self.objectively_down,
+                failing_over: self.failover.is_in_progress(),
+            },
+        }
+    }
+
+    /// Subscribes a connection to Sentinel's events, or unsubscribes it.
+    pub fn set_subscriber(&mut self, peer: PeerSlot, subscriber: bool) {
+        self.subscribers.remove(ConnSlot(peer.0));
+        if subscriber {
+            self.subscribers.add(ConnSlot(peer.0), EVENTS);
+        }
+    }
+
+    /// Sends an event to all subscribers.
+    pub(super) fn publish(&self, kind: SentinelEvent, about: InstanceId, ctx: &mut Context<'_>) {
+        let event = Reply::Sentinel(SentinelReply::Event {
+            what: kind,
+            primary: self.primary,
+            about,
+            number: if kind == SentinelEvent::ObjectivelyDown {
+                self.count_down_reports()
+            } else {
+                self.epoch
+            },
+        });
+        let peers = self.subscribers.of(EVENTS).map(|slot| PeerSlot(slot.0));
+        ctx.effects
+            .extend(peers.map(|peer| Effect::Answer(peer, Tag::PUSHED, event)));
+    }
+}

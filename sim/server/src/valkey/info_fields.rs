@@ -1,0 +1,100 @@
+//! The `INFO` fields that do not fit into a message. The driver stores them, and replies carry an
+//! ID.
+
+use crate::valkey::NodeId;
+use rebound_engine::{hashed, memory};
+
+/// A set of nodes, as a bitmap. A scenario has at most 16 nodes.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub struct NodeSet(u16);
+
+impl NodeSet {
+    /// Adds `node` to the set.
+    pub fn insert(&mut self, node: NodeId) {
+        self.0 |= 1_u16.checked_shl(node.0.into()).unwrap_or(0);
+    }
+
+    /// Returns the nodes in ascending order.
+    pub fn iter(self) -> impl Iterator<Item = NodeId> {
+        (0..16)
+            .filter(move |bit| self.0 >> bit & 1 == 1)
+            .map(NodeId)
+    }
+}
+
+/// The `INFO` fields of a node that rarely change.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct InfoFields {
+    /// `run_id`, which identifies the process. Real ones are 40 random hex digits.
+    pub run_id: u32,
+    /// `slave_priority`
+    pub priority: u32,
+    /// `slave0`, `slave1`, …: the connected replicas, by their announced addresses.
+    pub replicas: NodeSet,
+}
+
+/// An index into the [`InfoFieldsLog`]. The default is a placeholder for replies that no modelled
+/// server sent.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct InfoFieldsId(u16);
+
+hashed!(struct InfoFieldsId(number));
+
+/// The interned [`InfoFields`] of a run. Equal values have the same ID.
+#[derive(Debug, Default)]
+pub struct InfoFieldsLog {
+    entries: Vec<InfoFields>,
+}
+
+impl InfoFieldsLog {
+    /// Removes all entries.
+    pub fn clear(&mut self) {
+        self.entries.clear();
+    }
+
+    /// Interns `fields`.
+    pub fn intern(&mut self, fields: InfoFields) -> InfoFieldsId {
+        let known = self.entries.iter().rposition(|known| *known == fields);
+        let index = known.unwrap_or_else(|| {
+            self.entries.push(fields);
+            self.entries.len() - 1
+        });
+        InfoFieldsId(u16::try_from(index).expect("nodes change less often within an hour"))
+    }
+
+    /// Returns the fields stored under `id`.
+    ///
+    /// # Panics
+    /// Panics if `id` is not from this run.
+    pub fn get(&self, id: InfoFieldsId) -> InfoFields {
+        self.entries[usize::from(id.0)]
+    }
+
+    /// Returns the memory in use, in bytes.
+    pub fn memory(&self) -> u64 {
+        memory::of_list::<InfoFields>(self.entries.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn equal_fields_have_the_same_id() {
+        let mut replicas = NodeSet::default();
+        replicas.insert(NodeId(15));
+        replicas.insert(NodeId(0));
+        assert!(replicas.iter().eq([NodeId(0), NodeId(15)]));
+        let fields = |run_id| InfoFields {
+            run_id,
+            priority: 100,
+            replicas,
+        };
+        let mut log = InfoFieldsLog::default();
+        let (first, second) = (log.intern(fields(1)), log.intern(fields(2)));
+        assert_ne!(first, second);
+        assert_eq!(log.intern(fields(1)), first);
+        assert_eq!(log.get(second), fields(2));
+    }
+}

@@ -1,0 +1,106 @@
+//! Sentinel's trace events, named as in its log and its Pub/Sub channels.
+
+use rebound_engine::hashed;
+use strum::VariantArray;
+
+/// Defines [`SentinelEvent`] from its variants and their names.
+macro_rules! events {
+    ($($(#[$doc:meta])* $event:ident = $name:literal,)*) => {
+        /// An event of Sentinel (`sentinelEvent`), or its refusal of a command.
+        #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
+        #[repr(u8)]
+        #[allow(missing_docs)] // named after Sentinel's events, which `name` gives
+        pub enum SentinelEvent {
+            $($(#[$doc])* $event,)*
+        }
+
+        impl SentinelEvent {
+            const ALL: &[SentinelEvent] = SentinelEvent::VARIANTS;
+
+            /// Returns the event's name, or the error text of a refusal.
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(SentinelEvent::$event => $name,)*
+                }
+            }
+        }
+    };
+}
+
+events! {
+    Down = "+sdown",
+    Up = "-sdown",
+    TryFailover = "+try-failover",
+    Selected = "+selected-slave",
+    NoGoodReplica = "-failover-abort-no-good-slave",
+    PrimaryTimeout = "-failover-abort-master-timeout",
+    ReplicaTimeout = "-failover-abort-slave-timeout",
+    WaitPromotion = "+failover-state-wait-promotion",
+    Promoted = "+promoted-slave",
+    ReconfSent = "+slave-reconf-sent",
+    ReconfSentBestEffort = "+slave-reconf-sent-be",
+    ReconfSentTimeout = "-slave-reconf-sent-timeout",
+    ReconfInProgress = "+slave-reconf-inprog",
+    ReconfDone = "+slave-reconf-done",
+    FailoverEnd = "+failover-end",
+    FailoverEndTimeout = "+failover-end-for-timeout",
+    SwitchPrimary = "+switch-master",
+    ConvertToReplica = "+convert-to-slave",
+    FixReplica = "+fix-slave-config",
+    RefusedInProgress = "-INPROG Failover already in progress",
+    RefusedNoGoodReplica = "-NOGOODSLAVE No suitable replica to promote",
+    Reboot = "+reboot",
+    ObjectivelyDown = "+odown",
+    ObjectivelyUp = "-odown",
+    NewEpoch = "+new-epoch",
+    VoteForLeader = "+vote-for-leader",
+    ElectedLeader = "+elected-leader",
+    NotElected = "-failover-abort-not-elected",
+    ConfigUpdateFrom = "+config-update-from",
+    MetSentinel = "+sentinel",
+    MetReplica = "+slave",
+    Reset = "+reset-master",
+    TiltBegins = "+tilt",
+    TiltEnds = "-tilt",
+    /// The process is stopped. This and the following events are not in Sentinel's log.
+    Stopped = "is stopped",
+    GoesOn = "goes on",
+    Dies = "dies",
+    StartsAgain = "is started again",
+    HostDown = "goes silent with its machine",
+    HostUp = "has its machine back",
+}
+
+hashed!(list SentinelEvent);
+
+impl SentinelEvent {
+    /// Returns whether this is an error reply to a command, rather than a logged event.
+    pub const fn is_refusal(self) -> bool {
+        matches!(
+            self,
+            SentinelEvent::RefusedInProgress | SentinelEvent::RefusedNoGoodReplica
+        )
+    }
+
+    /// Returns whether this is one of the `-failover-abort-*` events.
+    pub const fn aborts_failover(self) -> bool {
+        matches!(
+            self,
+            SentinelEvent::NoGoodReplica
+                | SentinelEvent::PrimaryTimeout
+                | SentinelEvent::ReplicaTimeout
+                | SentinelEvent::NotElected
+        )
+    }
+
+    /// Returns whether this is a change in the state of Sentinel's process or host.
+    pub const fn is_process_event(self) -> bool {
+        self as u8 >= SentinelEvent::Stopped as u8
+    }
+
+    /// Returns the events that Sentinel logs and publishes.
+    pub fn events() -> impl Iterator<Item = SentinelEvent> {
+        let logged = |event: &SentinelEvent| !event.is_refusal() && !event.is_process_event();
+        SentinelEvent::ALL.iter().copied().filter(logged)
+    }
+}

@@ -1,0 +1,126 @@
+//! Failure detection: failure reports, and the transition from `PFAIL` to `FAIL`
+//! (`clusterProcessGossipSection`, `markNodeAsFailingIfNeeded`, `clearNodeFailureIfNeeded`, 8.0.1,
+//! cluster_legacy.c).
+
+use super::Cluster;
+use super::node::Health;
+use super::packet::{Gossip, Packet, PacketBody};
+use crate::valkey::{ClusterEvent, Defect, FailureReports, NodeId, Turn};
+use rebound_engine::{Duration, Time};
+
+impl Cluster {
+    /// `clusterProcessGossipSection`: only primaries with slots can report a failure.
+    pub(super) fn process_gossip_section(
+        &mut self,
+        sender: NodeId,
+        packet: &Packet,
+        turn: &mut Turn<'_>,
+    ) {
+        let PacketBody::Gossip(range) = packet.body.clone() else {
+            return;
+        };
+        for index in range {
+            let entry = turn.packets.gossip(index);
+            if self.node(entry.node).is_unknown() {
+                self.add_gossiped_node(entry.node, entry.health, turn);
+            } else if entry.node != self.me {
+                self.process_gossip(sender, entry, turn);
+            }
+        }
+    }
+
+    fn process_gossip(&mut self, sender: NodeId, entry: Gossip, turn: &mut Turn<'_>) {
+        let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
+        let rules = &turn.behaviour.cluster;
+        let voter = self.node(sender).votes();
+        let node = self.node_mut(entry.node);
+        match entry.health {
+            Health::Reachable => {
+                if voter || rules.failure_reports != FailureReports::OfAll {
+                    node.remove_report(sender);
+                }
+                // Without evidence of a failure, adopt the sender's PONG time. Clocks may differ by
+                // 500 ms.
+                let pong_time = Time::ZERO + Duration::secs(u64::from(entry.pong_received));
+                let believed = rules.gossip_about_lost || node.health == Health::Reachable;
+                if believed
+                    && node.ping_sent.is_none()
+                    && node.count_reports(timeout, now) == 0
+                    && pong_time <= now + Duration::millis(500)
+                    && pong_time > node.pong_received
+                {
+                    node.pong_received = pong_time;
+                    node.silent_before = Duration::ZERO;
+                }
+            }
+            Health::PossiblyFailing | Health::Failing => {
+                if voter {
+                    node.add_report(sender, rules.failure_reports, now);
+                    self.mark_node_as_failing_if_needed(entry.node, turn);
+                }
+            }
+        }
+    }
+
+    /// `markNodeAsFailingIfNeeded`: a `PFAIL` node becomes `FAIL` once a majority of the primaries
+    /// report it. The result is broadcast.
+    pub(super) fn mark_node_as_failing_if_needed(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+        let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
+        if self.node(peer).health != Health::PossiblyFailing {
+            return;
+        }
+        let mut reports = self.node_mut(peer).count_reports(timeout, now);
+        if turn.behaviour.cluster.failure_reports == FailureReports::OfVoters {
+            let voters = self.node(peer).reporters();
+            reports = voters.filter(|from| self.node(*from).votes()).count() as u32;
+        }
+        let failed = reports + u32::from(self.myself().votes()) >= self.quorum();
+        if !failed && !turn.has(Defect::FailedByOne) {
+            return;
+        }
+        self.mark_node_as_failing(peer, turn);
+        self.send_fail(peer, turn);
+    }
+
+    /// `markNodeAsFailing`. If the node is this replica's primary, the replica sets its
+    /// primary-failed flag (9.1) and schedules its election in this turn (9.0).
+    fn mark_node_as_failing(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+        let rules = &turn.behaviour.cluster;
+        let node = self.node_mut(peer);
+        node.health = Health::Failing;
+        node.failed_at = turn.now;
+        if self.myself().replicaof == Some(peer) {
+            let me = self.me;
+            self.node_mut(me).primary_failed = rules.best_replica_at_once;
+            self.todo.handle_failover |= rules.planned_at_fail;
+        }
+        self.trace(ClusterEvent::Failed { peer }, turn);
+        self.todo.update_state = true;
+        self.todo.save_config = true;
+    }
+
+    /// Handles a FAIL message, whose sender has counted a majority.
+    pub(super) fn process_fail(&mut self, about: NodeId, turn: &mut Turn<'_>) {
+        if about != self.me && self.knows(about) && !self.node(about).is_failed() {
+            self.mark_node_as_failing(about, turn);
+        }
+    }
+
+    /// `clearNodeFailureIfNeeded`, for a `FAIL` node that replies again. A replica or a slotless
+    /// primary is cleared at once. A primary that still has slots is cleared after twice the node
+    /// timeout (`CLUSTER_FAIL_UNDO_TIME_MULT`).
+    pub(super) fn clear_node_failure_if_needed(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+        let undo_time = turn.config.cluster_node_timeout.times(2);
+        let node = self.node_mut(peer);
+        if !node.votes() || turn.now.since(node.failed_at) > undo_time {
+            node.health = Health::Reachable;
+            if self.myself().replicaof == Some(peer) {
+                let me = self.me;
+                self.node_mut(me).primary_failed = false;
+            }
+            self.trace(ClusterEvent::Reachable { peer }, turn);
+            self.todo.update_state = true;
+            self.todo.save_config = true;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Cluster state as `CLUSTER NODES`, `SHARDS` and `INFO` report it to real clients
+//! (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c).
+
+use super::membership::Membership;
+use super::node::{BusLinkState, Health};
+use crate::valkey::{Addr, ClusterHealth, HashSlot, NodeId, Server, SlotRange, Turn};
+
+/// A cluster as one of its nodes sees it.
+#[derive(Clone, Debug)]
+pub struct ClusterInfo {
+    /// `cluster_state`
+    pub health: ClusterHealth,
+    /// `currentEpoch`
+    pub epoch: u64,
+    /// The nodes that have completed their handshake, including this one.
+    pub members: Vec<ClusterMember>,
+    /// The migrating slots, with their targets.
+    pub migrating: Vec<(HashSlot, NodeId)>,
+    /// The importing slots, with their sources.
+    pub importing: Vec<(HashSlot, NodeId)>,
+}
+
+/// A node as another one sees it.
+#[derive(Clone, Debug)]
+pub struct ClusterMember {
+    /// The node described.
+    pub node: NodeId,
+    /// The address given to clients.
+    pub endpoint: Addr,
+    /// Its primary, if it is a replica.
+    pub replica_of: Option<NodeId>,
+    /// The node's shard, identified by its original primary.
+    pub shard: NodeId,
+    /// `PFAIL`
+    pub suspected: bool,
+    /// `FAIL`
+    pub failed: bool,
+    /// The reporting node has a link to it.
+    pub connected: bool,
+    /// `configEpoch`; a replica has its primary's.
+    pub epoch: u64,
+    /// Its replication offset.
+    pub offset: u64,
+    /// The slots that it owns.
+    pub slots: Vec<SlotRange>,
+}
+
+impl Server {
+    pub(in crate::valkey::server) fn cluster_info(&self, turn: &Turn<'_>) -> Option<ClusterInfo> {
+        let cluster = self.cluster.as_ref()?;
+        let owned = cluster.owners.ranges();
+        let nodes = (0..).map(NodeId).zip(&cluster.nodes);
+        let known = nodes.filter(|(_, node)| node.membership == Membership::Known);
+        let members = known.map(|(id, node)| {
+            let own = owned.iter().filter(|(_, owner)| *owner == id);
+            ClusterMember {
+                node: id,
+                endpoint: turn.endpoint(id),
+                replica_of: node.replicaof,
+                shard: node.shard,
+                suspected: node.health == Health::PossiblyFailing,
+                failed: node.is_failed(),
+                connected: id == cluster.me || node.link.state != BusLinkState::None,
+                epoch: cluster.node(node.replicaof.unwrap_or(id)).config_epoch,
+                offset: match (id == cluster.me, node.is_primary()) {
+                    (true, true) => self.offset,
+                    (true, false) => self.server_view(turn).replica_offset,
+                    (false, _) => node.offset,
+                },
+                slots: own.map(|(slots, _)| *slots).collect(),
+            }
+        });
+        Some(ClusterInfo {
+            health: cluster.state,
+            epoch: cluster.current_epoch,
+            members: members.collect(),
+            migrating: cluster.migrating.clone(),
+            importing: cluster.importing.clone(),
+        })
+    }
+}

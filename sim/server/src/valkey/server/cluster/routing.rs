@@ -1,0 +1,218 @@
+//! Routing of commands by hash slot (`getNodeByQuery`, `clusterRedirectClient`,
+//! `clusterRedirectBlockedClientIfNeeded`, 8.0.1, cluster.c:978–1290).
+
+use super::Cluster;
+use crate::valkey::server::client::Blocked;
+use crate::valkey::{
+    ClusterHealth, Command, CommandKind, ConnSlot, Defect, ErrorKind, Flags, Gate, GateVerdict,
+    HashSlot, NodeId, Redirect, RedirectKind, Reply, Request, Server, Tag, Turn, Value,
+};
+
+/// The node that serves a command.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+enum Routing {
+    /// This node.
+    Myself,
+    /// Another node owns the slot: `-MOVED`.
+    Moved(HashSlot, NodeId),
+    /// Another node serves this one command: `-ASK`.
+    Ask(HashSlot, NodeId),
+    /// No node can serve it, for this reason.
+    Nobody(ErrorKind),
+}
+
+/// A summary of the keys of a query seen so far.
+#[derive(Copy, Clone, Debug, Default)]
+struct KeySummary {
+    missing: bool,
+    existing: bool,
+    different: bool,
+}
+
+impl Server {
+    /// Evaluates [`Gate::ClusterRedirect`], and returns whether it redirected or rejected the
+    /// command. In every version that aborts a transaction.
+    #[inline(never)]
+    pub(in crate::valkey::server) fn redirect_in_cluster(
+        &mut self,
+        slot: ConnSlot,
+        request: Request,
+        flags: Flags,
+        turn: &mut Turn<'_>,
+    ) -> bool {
+        let Some(cluster) = &self.cluster else {
+            return false;
+        };
+        let routing = self.get_node_by_query(cluster, slot, request.command, flags, turn);
+        let gate = Gate::ClusterRedirect;
+        let verdict = match routing {
+            Routing::Myself => return false,
+            Routing::Moved(_, node) | Routing::Ask(_, node) => {
+                GateVerdict::Redirected(gate, turn.endpoint(node))
+            }
+            Routing::Nobody(error) => GateVerdict::Rejected(gate, error),
+        };
+        let kind = request.command.kind();
+        self.trace_gate(slot, request.tag, kind, verdict, turn);
+        self.reset_asking(slot, kind, verdict);
+        self.flag_transaction(slot, kind);
+        if let Some(reply) = self.redirection(routing, turn) {
+            self.reply(slot, request.tag, reply, turn);
+        }
+        true
+    }
+
+    /// `getNodeByQuery` (8.0.1, cluster.c:978) returns the slot's owner, unless the slot is
+    /// migrating, the keys span several slots, or the cluster is down. `EXEC` is routed by the keys
+    /// and flags of all queued commands.
+    fn get_node_by_query(
+        &self,
+        cluster: &Cluster,
+        slot: ConnSlot,
+        command: Command,
+        flags: Flags,
+        turn: &Turn<'_>,
+    ) -> Routing {
+        let client = &self.clients[slot.0 as usize];
+        let alone = [(Tag::own(0), command)];
+        let commands = if command.kind() != CommandKind::Exec {
+            alone.as_slice()
+        } else if client.in_multi {
+            client.queue.as_slice()
+        } else {
+            return Routing::Myself;
+        };
+        let mut found: Option<(HashSlot, NodeId, u32)> = None;
+        let (mut migrating, mut importing) = (None, false);
+        let mut keys = KeySummary::default();
+        for (_, command) in commands {
+            for key in turn.keys_of(*command) {
+                let of = HashSlot::of_key(key, cluster.spec.keys_per_tag);
+                if let Some((slot, _, first)) = found {
+                    if of != slot {
+                        return Routing::Nobody(ErrorKind::CrossSlot);
+                    }
+                    keys.different |= key != first;
+                } else {
+                    let Some(owner) = cluster.owners.of(of) else {
+                        return Routing::Nobody(ErrorKind::ClusterDownUnbound);
+                    };
+                    found = Some((of, owner, key));
+                    if cluster.myself().is_primary() || client.readonly {
+                        migrating = cluster
+                            .migrating_to(of)
+                            .filter(|_| owner == cluster.my_primary());
+                        importing = migrating.is_none() && cluster.importing_from(of).is_some();
+                    }
+                }
+                if migrating.is_some() || importing {
+                    match self.data.get(key) {
+                        Value::Absent => keys.missing = true,
+                        Value::Text(_) | Value::Number(_) | Value::List(_) | Value::Stream(_) => {
+                            keys.existing = true;
+                        }
+                    }
+                }
+            }
+        }
+        let Some((hash_slot, owner, _)) = found else {
+            return Routing::Myself;
+        };
+        if cluster.state != ClusterHealth::Ok && !turn.has(Defect::DownClusterServes) {
+            if !turn.config.cluster_allow_reads_when_down {
+                return Routing::Nobody(ErrorKind::ClusterDown);
+            }
+            if flags.any(Flags::WRITE) {
+                return Routing::Nobody(ErrorKind::ClusterDownReadOnly);
+            }
+        }
+        if let Some(target) = migrating
+            && keys.missing
+            && !turn.has(Defect::AskUnsaid)
+        {
+            return if keys.existing && turn.behaviour.redis.half_moved_waits {
+                Routing::Nobody(ErrorKind::TryAgain)
+            } else {
+                Routing::Ask(hash_slot, target)
+            };
+        }
+        if importing && client.asking {
+            return if keys.different && keys.missing {
+                Routing::Nobody(ErrorKind::TryAgain)
+            } else {
+                Routing::Myself
+            };
+        }
+        let replica = !cluster.myself().is_primary();
+        let served = client.readonly && !turn.has(Defect::ReadersRedirected);
+        let reads_here =
+            served && !flags.any(Flags::WRITE) && replica && cluster.my_primary() == owner;
+        if owner == cluster.me || reads_here {
+            Routing::Myself
+        } else if turn.has(Defect::MovedToFirstOwner) {
+            Routing::Moved(hash_slot, cluster.node(owner).shard)
+        } else {
+            Routing::Moved(hash_slot, owner)
+        }
+    }
+
+    /// Returns the reply of `clusterRedirectClient`, or `None` if this node serves the command.
+    fn redirection(&self, routing: Routing, turn: &Turn<'_>) -> Option<Reply> {
+        let redirect = |kind, node| {
+            let redirect = Redirect::new(kind, turn.endpoint(node), self.replication_status());
+            Some(Reply::Redirect(redirect))
+        };
+        match routing {
+            Routing::Myself => None,
+            Routing::Moved(slot, node) => redirect(RedirectKind::Moved(slot), node),
+            Routing::Ask(slot, node) => redirect(RedirectKind::Ask(slot), node),
+            Routing::Nobody(error) => Some(Reply::Error(error)),
+        }
+    }
+
+    /// Routes a client that is blocked on `key` (`clusterRedirectBlockedClientIfNeeded`, 8.0.1,
+    /// cluster.c:1228).
+    fn route_blocked(&self, cluster: &Cluster, key: u32) -> Routing {
+        if cluster.state != ClusterHealth::Ok {
+            return Routing::Nobody(ErrorKind::ClusterDown);
+        }
+        let slot = HashSlot::of_key(key, cluster.spec.keys_per_tag);
+        let owner = cluster.owners.of(slot);
+        if owner == Some(cluster.me) || cluster.importing_from(slot).is_some() {
+            return Routing::Myself;
+        }
+        match owner {
+            Some(owner) => Routing::Moved(slot, owner),
+            None => Routing::Nobody(ErrorKind::ClusterDownUnbound),
+        }
+    }
+
+    /// Redirects a blocked client if this node no longer serves its key. The connection stays open.
+    /// After `READONLY`, a replica of the slot's owner keeps serving a read.
+    pub(in crate::valkey::server) fn redirect_blocked_client_if_needed(
+        &mut self,
+        slot: ConnSlot,
+        turn: &mut Turn<'_>,
+    ) {
+        let client = &self.clients[slot.0 as usize];
+        let (tag, key, reads) = match client.blocked {
+            Blocked::List { tag, key, .. } => (tag, key, false),
+            Blocked::Stream { tag, key, .. } => (tag, key, true),
+            Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) | Blocked::Wait { .. } => {
+                return;
+            }
+        };
+        let Some(cluster) = &self.cluster else { return };
+        let here = reads && client.readonly && !cluster.myself().is_primary();
+        let routing = match self.route_blocked(cluster, key) {
+            Routing::Moved(_, owner) if here && owner == cluster.my_primary() => Routing::Myself,
+            routing @ (Routing::Myself
+            | Routing::Moved(..)
+            | Routing::Ask(..)
+            | Routing::Nobody(_)) => routing,
+        };
+        if let Some(reply) = self.redirection(routing, turn) {
+            self.unblock(slot, tag, reply, turn);
+        }
+    }
+}

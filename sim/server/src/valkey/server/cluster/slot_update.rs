@@ -1,0 +1,229 @@
+//! Changes of slot ownership and of primary (`clusterUpdateSlotsConfigWith`, `clusterSetPrimary`,
+//! 8.0.1, cluster_legacy.c).
+
+use super::packet::SlotsId;
+use super::slot_table::{SlotOwner, set_partner};
+use super::{Cluster, ServerAction};
+use crate::valkey::{
+    BroadcastPolicy, ClusterEvent, Defect, HASH_SLOTS, HashSlot, NodeId, SlotRange, Turn,
+};
+
+impl Cluster {
+    /// Handles an UPDATE, which relays the claim of a third node.
+    pub(super) fn process_update(
+        &mut self,
+        about: NodeId,
+        epoch: u64,
+        slots: SlotsId,
+        turn: &mut Turn<'_>,
+    ) {
+        if !self.knows(about) || self.node(about).config_epoch >= epoch {
+            return;
+        }
+        // An UPDATE never changes the receiver's own role.
+        if about != self.me {
+            self.set_node_as_primary(about);
+        }
+        self.node_mut(about).config_epoch = epoch;
+        self.todo.save_config = true;
+        self.update_slots_config_with(about, epoch, slots, turn);
+    }
+
+    /// `clusterUpdateSlotsConfigWith` (8.0.1, cluster_legacy.c:2443) applies a primary's claim. A
+    /// slot changes owner if it has none, or one with a lower epoch.
+    ///
+    /// If this node or its primary loses its last slot, the node becomes a replica of the claimant,
+    /// unless that is in another shard and `cluster-allow-replica-migration` is off.
+    pub(super) fn update_slots_config_with(
+        &mut self,
+        sender: NodeId,
+        epoch: u64,
+        slots: SlotsId,
+        turn: &mut Turn<'_>,
+    ) {
+        if sender == self.me {
+            return;
+        }
+        let my_primary = self.my_primary();
+        let same_shard = self.in_my_shard(sender);
+        let (mut claimed, mut moved, mut moved_of_ours) = (0, 0, 0);
+        self.scratch.clear();
+        let mut next = 0;
+        while next < HASH_SLOTS {
+            let bitmap = turn.packets.slots(slots);
+            let range = self.uniform_range(HashSlot(next), bitmap);
+            next = range.last.0 + 1;
+            if !bitmap.contains(range.first) {
+                self.slots_not_claimed(range, sender, epoch, turn);
+                continue;
+            }
+            claimed += range.count();
+            let owner = self.owners.owner(range.first);
+            if let Some(SlotOwner { node, claims }) = owner {
+                if node == sender {
+                    self.set_claimed(range, sender, true);
+                    continue;
+                }
+                let outbid = self.node(node).config_epoch < epoch;
+                if claims && !outbid && !turn.has(Defect::OlderClaimWins) {
+                    continue;
+                }
+                if node == self.me {
+                    self.scratch.insert_all(range);
+                }
+                if node == my_primary {
+                    moved_of_ours += range.count();
+                }
+            }
+            if !same_shard {
+                set_partner(&mut self.migrating, range.first, None);
+            }
+            self.follow_import_source(range.first, sender);
+            self.del_slots(range);
+            self.add_slots(sender, range);
+            moved += range.count();
+        }
+        if moved > 0 {
+            self.todo.save_config = true;
+            self.todo.update_state = true;
+            let event = ClusterEvent::SlotsMoved {
+                to: sender,
+                epoch,
+                count: moved,
+                claim: Some(self.claim()),
+            };
+            self.trace(event, turn);
+        }
+        // A failover leaves slots in their shard.
+        if !self.migrated.is_empty() && !same_shard {
+            self.trace_undone_migrations(sender, turn);
+        }
+        let empty_sibling = moved_of_ours == 0
+            && self.myself().replicaof != Some(sender)
+            && claimed == 0
+            && self.myself().slots == 0
+            && self.node(my_primary).config_epoch < epoch
+            && same_shard;
+        if (moved_of_ours > 0 || empty_sibling) && self.node(my_primary).slots == 0 {
+            if turn.config.cluster_allow_replica_migration || same_shard {
+                self.set_primary(sender, !same_shard, !same_shard, turn);
+                self.todo.broadcast |= turn.behaviour.cluster.news != BroadcastPolicy::WithNextPing;
+                self.todo.save_config = true;
+                self.todo.update_state = true;
+            }
+        } else if !self.scratch.is_empty() {
+            // The node stays a primary, and deletes the keys of the lost slots.
+            let lost = Box::new(self.scratch.clone());
+            self.actions.push(ServerAction::DeleteKeys(lost));
+        }
+    }
+
+    /// Moves all slots of `from` to `to`, including their migration states (PR 2301).
+    pub(super) fn move_slots(&mut self, from: NodeId, to: NodeId, turn: &mut Turn<'_>) {
+        let slots: Vec<_> = self.owners.ranges_of(from).collect();
+        let partners = self.migrating.iter_mut().chain(&mut self.importing);
+        for (_, partner) in partners.filter(|(_, partner)| *partner == from) {
+            *partner = to;
+        }
+        if !slots.is_empty() {
+            self.give_slots(&slots, to, turn);
+        }
+    }
+
+    /// Assigns slots to `to`, regardless of their current owner.
+    pub(super) fn give_slots(&mut self, slots: &[SlotRange], to: NodeId, turn: &mut Turn<'_>) {
+        for slots in slots {
+            self.del_slots(*slots);
+            self.add_slots(to, *slots);
+        }
+        let count = slots.iter().copied().map(SlotRange::count).sum();
+        let epoch = self.node(to).config_epoch;
+        let event = ClusterEvent::SlotsMoved {
+            to,
+            epoch,
+            count,
+            claim: Some(self.claim()),
+        };
+        self.trace(event, turn);
+    }
+
+    /// Handles slots that the sender does not claim. A migrating or importing slot is passed by
+    /// itself.
+    fn slots_not_claimed(
+        &mut self,
+        slots: SlotRange,
+        sender: NodeId,
+        epoch: u64,
+        turn: &mut Turn<'_>,
+    ) {
+        let slot = slots.first;
+        if self.owners.of(slot) == Some(sender) {
+            // The slots stay assigned to the sender until another node claims them.
+            self.set_claimed(slots, sender, false);
+        }
+        if let Some(target) = self.migrating_to(slot)
+            && target != sender
+            && (self.node(target).config_epoch < epoch || !self.node(target).is_primary())
+            && self.node(target).shard == self.node(sender).shard
+        {
+            // The migration's target has failed over.
+            set_partner(&mut self.migrating, slot, Some(sender));
+            self.todo.save_config = true;
+        }
+        if self.myself().is_primary() && self.importing_from(slot) == Some(sender) {
+            // The source has given up the slot, so this node takes it.
+            set_partner(&mut self.importing, slot, None);
+            if self.owners.of(slot) != Some(self.me) {
+                self.del_slots(slots);
+                self.add_slots(self.me, slots);
+                self.bump_config_epoch(turn);
+                self.todo.save_config = true;
+                self.todo.update_state = true;
+            }
+        }
+    }
+
+    /// Updates the import of a slot after its source has failed over, or cancels it if another
+    /// shard has taken the slot.
+    fn follow_import_source(&mut self, slot: HashSlot, sender: NodeId) {
+        if let Some(source) = self.importing_from(slot)
+            && source != sender
+        {
+            let follows = self.node(sender).shard == self.node(source).shard;
+            set_partner(&mut self.importing, slot, follows.then_some(sender));
+        }
+    }
+
+    /// `clusterSetPrimary` (8.0.1, cluster_legacy.c:5473). Since PR 782 (8.0) it also cancels an
+    /// election for the old primary.
+    pub(super) fn set_primary(
+        &mut self,
+        primary: NodeId,
+        close_slots: bool,
+        full_sync: bool,
+        turn: &mut Turn<'_>,
+    ) {
+        debug_assert!(primary != self.me && self.myself().slots == 0);
+        if close_slots {
+            self.migrating.clear();
+            self.importing.clear();
+        }
+        let shard = self.node(primary).shard;
+        if shard != self.myself().shard {
+            let formed_by = shard;
+            self.trace(ClusterEvent::ShardJoined { formed_by }, turn);
+        }
+        let me = self.me;
+        self.set_replicaof(me, Some(primary));
+        let myself = self.node_mut(me);
+        myself.shard = shard;
+        // Up to 9.1 a replica keeps its primary-failed flag when it changes primary.
+        myself.primary_failed &= turn.behaviour.cluster.stale_fail_flag;
+        self.actions.push(ServerAction::SetPrimary {
+            primary,
+            full_sync: full_sync && !turn.behaviour.cluster.keeps_old_place,
+        });
+        self.reset_manual_failover(turn);
+        self.election.at = None;
+    }
+}

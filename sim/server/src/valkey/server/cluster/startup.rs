@@ -1,0 +1,301 @@
+//! A cluster's initial state, node startup, and `nodes.conf` (`clusterSaveConfig` and
+//! `clusterLoadConfig`, 8.0.1, cluster_legacy.c).
+
+use std::sync::Arc;
+
+use super::election::Election;
+use super::manual_failover::ManualFailover;
+use super::membership::Membership;
+use super::node::{ClusterNode, Health};
+use super::slot_table::SlotTable;
+use super::{Cluster, ServerView, Todo};
+use crate::valkey::server::boot::INITIAL_OFFSET;
+use crate::valkey::{ClusterHealth, HashSlot, NodeId, SlotRange, StartMode, Turn};
+use rebound_engine::{Calm, Duration};
+
+/// The initial state of a cluster, as if `valkey-cli --cluster create` had just formed it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct ClusterSpec {
+    /// Each node's slots, as inclusive ranges.
+    pub slots: Vec<Vec<(HashSlot, HashSlot)>>,
+    /// Each node's primary, or `None` for a primary.
+    pub replica_of: Vec<Option<NodeId>>,
+    /// For each node, `true` if it starts outside the cluster and knows no other node.
+    pub alone: Vec<bool>,
+    /// The nodes loaded this state from `nodes.conf`, rather than being joined just now.
+    pub loaded: bool,
+    /// The number of consecutive keys that share a hash tag, and so a slot.
+    pub keys_per_tag: u32,
+    /// Slots can move to other shards in this run, so writes are tracked by key.
+    pub slots_move: bool,
+}
+
+/// A node's line of `nodes.conf`.
+#[derive(Clone, Debug, Hash)]
+struct NodesConfLine {
+    known: bool,
+    replicaof: Option<NodeId>,
+    shard: NodeId,
+    health: Health,
+    config_epoch: u64,
+    /// A PING was outstanding.
+    pinged: bool,
+}
+
+/// `nodes.conf`
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct NodesConf {
+    lines: Vec<NodesConfLine>,
+    owners: SlotTable,
+    migrating: Vec<(HashSlot, NodeId)>,
+    importing: Vec<(HashSlot, NodeId)>,
+    current_epoch: u64,
+    last_vote_epoch: u64,
+}
+
+impl Cluster {
+    pub(in crate::valkey::server) fn new(me: NodeId, spec: Arc<ClusterSpec>) -> Cluster {
+        let mut cluster = Cluster {
+            me,
+            spec,
+            nodes: Vec::new(),
+            owners: SlotTable::default(),
+            migrating: Vec::new(),
+            importing: Vec::new(),
+            current_epoch: 0,
+            last_vote_epoch: 0,
+            state: ClusterHealth::Ok,
+            size: 0,
+            election: Election::default(),
+            manual: ManualFailover::default(),
+            todo: Todo::default(),
+            written: false,
+            awake: false,
+            announces: false,
+            actions: Vec::new(),
+            server_view: ServerView::default(),
+            iteration: 0,
+            pfail_nodes: 0,
+            in_minority_at: None,
+            writable_from: None,
+            disk: NodesConf::default(),
+            jobs: Vec::new(),
+            migrated: Vec::new(),
+            blacklist: Vec::new(),
+            scratch: Default::default(),
+        };
+        cluster.form();
+        cluster
+    }
+
+    /// Builds the state that `valkey-cli --cluster create` leaves. Every node knows all others and
+    /// has a distinct epoch, primaries first (`CLUSTER SET-CONFIG-EPOCH` before they met).
+    pub(in crate::valkey::server) fn form(&mut self) {
+        let spec = self.spec.clone();
+        self.clear_volatile_state();
+        self.nodes.clear();
+        self.owners = SlotTable::default();
+        for (index, replicaof) in spec.replica_of.iter().enumerate() {
+            let root = self.root(NodeId(index as u16));
+            let mut node = ClusterNode::new(root);
+            node.replicaof = replicaof.map(|_| root);
+            node.offset = INITIAL_OFFSET;
+            let isolated = spec.alone[index] || spec.alone[usize::from(self.me.0)];
+            if isolated && index != usize::from(self.me.0) {
+                node.membership = Membership::Unknown;
+            }
+            self.nodes.push(node);
+        }
+        let mut epoch = 0;
+        for primaries in [true, false] {
+            for (node, alone) in self.nodes.iter_mut().zip(&spec.alone) {
+                if node.is_primary() == primaries && !node.is_unknown() && !alone {
+                    epoch += 1;
+                    node.config_epoch = epoch;
+                }
+            }
+        }
+        for (index, ranges) in spec.slots.iter().enumerate() {
+            if self.nodes[index].is_unknown() {
+                continue;
+            }
+            for (first, last) in ranges {
+                let (first, last) = (*first, *last);
+                self.add_slots(NodeId(index as u16), SlotRange { first, last });
+            }
+        }
+        self.current_epoch = epoch;
+        self.last_vote_epoch = 0;
+        self.migrating.clear();
+        self.importing.clear();
+        self.size = self.nodes.iter().filter(|node| node.votes()).count() as u32;
+        self.save_config();
+    }
+
+    /// Returns the primary at the top of a node's replication chain. Cluster mode flattens chains.
+    fn root(&self, mut node: NodeId) -> NodeId {
+        while let Some(primary) = self.spec.replica_of[usize::from(node.0)] {
+            node = primary;
+        }
+        node
+    }
+
+    /// Clears the process's memory. The pattern names every field, so a new one does not compile
+    /// until it is classified as volatile or persistent.
+    pub(in crate::valkey::server) fn clear_volatile_state(&mut self) {
+        let Cluster {
+            me: _,
+            spec: _,
+            election,
+            manual,
+            todo,
+            written,
+            awake,
+            announces,
+            actions,
+            server_view,
+            iteration,
+            pfail_nodes,
+            in_minority_at,
+            writable_from,
+            jobs,
+            migrated,
+            blacklist,
+            // `boot` loads these from `nodes.conf`, which `form` rewrites for each run.
+            disk: _,
+            nodes: _,
+            owners: _,
+            migrating: _,
+            importing: _,
+            current_epoch: _,
+            last_vote_epoch: _,
+            state: _,
+            size: _,
+            // Overwritten before it is read.
+            scratch: _,
+        } = self;
+        *election = Election::default();
+        *manual = ManualFailover::default();
+        *todo = Todo::default();
+        *written = false;
+        *awake = false;
+        *announces = false;
+        actions.clear();
+        *server_view = ServerView::default();
+        *iteration = 0;
+        *pfail_nodes = 0;
+        *in_minority_at = None;
+        *writable_from = None;
+        jobs.clear();
+        migrated.clear();
+        blacklist.clear();
+    }
+
+    /// Loads `nodes.conf` at process start, and returns the node's primary.
+    ///
+    /// At time zero the cluster is up. The last command was `CLUSTER REPLICATE`, which replicas
+    /// have yet to broadcast (`clusterCommand`, 8.0.1, cluster_legacy.c:6666). A restarted node
+    /// considers the cluster down until its first state update (`clusterInit`).
+    pub(in crate::valkey::server) fn boot(
+        &mut self,
+        start: StartMode,
+        turn: &mut Turn<'_>,
+    ) -> Option<NodeId> {
+        let now = turn.now;
+        let loaded = start == StartMode::Now || self.spec.loaded;
+        self.load_config(loaded, turn);
+        // A new cluster assigns slots before replicas, but `nodes.conf` can list replicas first.
+        self.mark_migration_targets(loaded);
+        match start {
+            StartMode::Now => {
+                self.state = ClusterHealth::Starting;
+                for node in &mut self.nodes {
+                    node.offset = 0;
+                }
+            }
+            StartMode::Earlier { in_turn, .. } => {
+                self.state = if self.spec.alone[usize::from(self.me.0)] {
+                    ClusterHealth::NotCovered
+                } else {
+                    ClusterHealth::Ok
+                };
+                self.writable_from = Some(now);
+                self.announces = !self.myself().is_primary();
+                if in_turn {
+                    self.randomize_ping_ages(turn);
+                }
+            }
+        }
+        self.size = self.nodes.iter().filter(|node| node.votes()).count() as u32;
+        let no_failover = turn.config.cluster_replica_no_failover;
+        let me = self.me;
+        self.node_mut(me).nofailover = no_failover;
+        self.myself().replicaof
+    }
+
+    /// Randomises the age of each peer's last PONG, for a cluster that was running before time
+    /// zero. A node pings one peer each second, and any that is silent for half the node timeout.
+    fn randomize_ping_ages(&mut self, turn: &mut Turn<'_>) {
+        self.iteration = turn.chance.below("cron", 10, Calm::Always(0));
+        let half = turn.config.cluster_node_timeout.0 / 2;
+        let round = Duration::secs(self.nodes.len() as u64 - 1).0;
+        for peer in self.others() {
+            let ago = turn
+                .chance
+                .below("silence", half.min(round).max(1), Calm::Always(0));
+            self.node_mut(peer).silent_before = Duration(ago);
+        }
+    }
+
+    /// `clusterLoadConfig`. Timestamps are not restored, only whether they were set. Replicas have
+    /// no epoch of their own (redis PR 10798).
+    fn load_config(&mut self, loaded: bool, turn: &Turn<'_>) {
+        let (now, rules) = (turn.now, &turn.behaviour.cluster);
+        self.owners.clone_from(&self.disk.owners);
+        self.migrating.clone_from(&self.disk.migrating);
+        self.importing.clone_from(&self.disk.importing);
+        self.current_epoch = self.disk.current_epoch;
+        self.last_vote_epoch = self.disk.last_vote_epoch;
+        for (index, (node, line)) in self.nodes.iter_mut().zip(&self.disk.lines).enumerate() {
+            let offset = node.offset;
+            *node = ClusterNode::new(line.shard);
+            node.offset = offset;
+            node.membership = if line.known {
+                Membership::Known
+            } else {
+                Membership::Unknown
+            };
+            node.replicaof = line.replicaof;
+            node.health = line.health;
+            node.failed_at = now;
+            node.config_epoch = match line.replicaof {
+                Some(_) if loaded && !rules.replicas_keep_epochs => 0,
+                Some(_) | None => line.config_epoch,
+            };
+            node.ping_sent = line.pinged.then_some(now);
+            node.pong_received = now;
+            node.slots = self.owners.count(NodeId(index as u16));
+        }
+    }
+
+    /// `clusterSaveConfig`
+    pub(super) fn save_config(&mut self) {
+        self.todo.save_config = false;
+        self.disk.lines.clear();
+        self.disk
+            .lines
+            .extend(self.nodes.iter().map(|node| NodesConfLine {
+                known: node.membership == Membership::Known,
+                replicaof: node.replicaof,
+                shard: node.shard,
+                health: node.health,
+                config_epoch: node.config_epoch,
+                pinged: node.ping_sent.is_some(),
+            }));
+        self.disk.owners.clone_from(&self.owners);
+        self.disk.migrating.clone_from(&self.migrating);
+        self.disk.importing.clone_from(&self.importing);
+        self.disk.current_epoch = self.current_epoch;
+        self.disk.last_vote_epoch = self.last_vote_epoch;
+    }
+}

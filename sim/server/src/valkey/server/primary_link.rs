@@ -1,0 +1,625 @@
+//! The replica's side of replication: changes of primary, the handshake, and the incoming stream
+//! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
+
+use super::blocked::RoleChange;
+use super::{Effect, LinkNo, Server, Turn};
+use crate::valkey::{
+    Addr, AddressBook, Command, Defect, DualChannelReply, ErrorKind, FailoverEnd, FailoverState,
+    LinkState, Message, Offset, Promotion, ReplId, ReplOp, Reply, SnapshotId, SnapshotReader,
+    StreamEntry,
+};
+use rebound_engine::Time;
+use rebound_net::ConnectFailure;
+
+/// `repl_state`, reduced to the handshake steps that are observable from outside.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) enum ReplState {
+    /// No primary.
+    #[default]
+    None,
+    /// To be connected at the next `replicationCron`.
+    Connect,
+    /// The connection is being established.
+    Connecting,
+    /// PING was sent.
+    ReceivePing,
+    /// AUTH and `REPLCONF listening-port` were sent.
+    ReceiveAuth,
+    /// `REPLCONF listening-port` was sent. Valkey writes the next commands at once, but Nagle's
+    /// algorithm holds their segment until the reply acknowledges the first.
+    ReceiveAddress,
+    /// The remaining REPLCONF commands were sent, and this many replies are outstanding.
+    ReceiveCapa(u8),
+    /// The handshake is complete up to PSYNC, and the node is still a primary
+    /// (demote-when-connected).
+    Ready,
+    /// PSYNC was sent.
+    ReceivePsync,
+    /// A full resync to this replication ID and offset is in progress.
+    Transfer(ReplId, u64),
+    /// The snapshot has arrived. The connection is not read until it is loaded.
+    Received {
+        /// The snapshot's replication ID.
+        replid: ReplId,
+        /// The snapshot's replication offset.
+        offset: u64,
+        snapshot: SnapshotId,
+        /// The connection has closed, which the node notices only after loading.
+        closed: bool,
+    },
+    /// The replication stream is flowing.
+    Connected,
+}
+
+/// The link to the primary.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct PrimaryLink {
+    pub(super) number: LinkNo,
+    pub(super) repl_state: ReplState,
+    /// `repl_transfer_lastio`, and the last interaction once connected.
+    pub(super) last_io: Time,
+    /// `repl_down_since`, or `None` if the link has never been up.
+    pub(super) down_since: Option<Time>,
+    /// The node synced before time zero and still owes the ACK that ends a full resync
+    /// (`readSyncBulkPayload`, 8.0.1, replication.c:2392). After a partial resync, the first ACK
+    /// would wait for the next `replicationCron`.
+    pub(super) first_ack_due: bool,
+}
+
+impl PrimaryLink {
+    /// Resets the link when the process ends. The link number survives, so that events of old
+    /// connections are recognised as stale.
+    pub(super) fn forget(&mut self) {
+        self.repl_state = ReplState::None;
+        self.last_io = Time::ZERO;
+        self.down_since = None;
+        self.first_ack_due = false;
+    }
+
+    pub(super) fn state(&self) -> LinkState {
+        match self.repl_state {
+            ReplState::Connected => LinkState::Up,
+            ReplState::Transfer(..) | ReplState::Received { .. } => LinkState::Sync,
+            ReplState::None
+            | ReplState::Connect
+            | ReplState::Connecting
+            | ReplState::ReceivePing
+            | ReplState::ReceiveAuth
+            | ReplState::ReceiveAddress
+            | ReplState::ReceiveCapa(_)
+            | ReplState::Ready
+            | ReplState::ReceivePsync => LinkState::Down,
+        }
+    }
+
+    /// Returns whether a connection is established or being established.
+    fn is_dialled(&self) -> bool {
+        !matches!(self.repl_state, ReplState::None | ReplState::Connect)
+    }
+
+    pub(super) fn in_handshake(&self) -> bool {
+        self.is_dialled() && self.state() == LinkState::Down
+    }
+}
+
+impl Server {
+    /// `replicaofCommand` (8.0.1, replication.c:3885).
+    pub(super) fn replicaof_command(
+        &mut self,
+        primary: Option<Addr>,
+        turn: &mut Turn<'_>,
+    ) -> Reply {
+        if self.failover.state != FailoverState::NoFailover {
+            return Reply::Error(ErrorKind::ReplicaOfFailingOver);
+        }
+        match primary {
+            None if self.primary.is_some() => self.replication_unset_primary(turn),
+            None => {}
+            // "Already connected to specified primary"
+            Some(primary) if self.primary == Some(primary) => {}
+            Some(primary) => self.replication_set_primary(primary, RoleChange::ReplicaOf, turn),
+        }
+        Reply::Ok
+    }
+
+    /// `replicationSetPrimary` (8.0.1, replication.c:3754). The node keeps its replicas, its
+    /// replication ID, its offset and its pauses.
+    ///
+    /// 8.0.1 disconnects blocked clients before it sets the new address, and 9.x afterwards. Only a
+    /// redirect could reveal the difference.
+    pub(super) fn replication_set_primary(
+        &mut self,
+        primary: Addr,
+        change: RoleChange,
+        turn: &mut Turn<'_>,
+    ) {
+        let was_primary = self.primary.is_none();
+        if !was_primary && self.link.repl_state == ReplState::Connected {
+            self.cache_primary(turn);
+        }
+        self.close_link(turn);
+        self.become_replica(primary, change, turn);
+        self.connect_with_primary(turn);
+    }
+
+    /// The part of `replicationSetPrimary` that does not touch the link.
+    pub(super) fn become_replica(
+        &mut self,
+        primary: Addr,
+        change: RoleChange,
+        turn: &mut Turn<'_>,
+    ) {
+        let was_primary = self.primary.is_none();
+        self.primary = Some(primary);
+        self.promoted_from = None;
+        if was_primary {
+            self.increment_epoch(turn);
+        }
+        self.stop_holding(turn);
+        self.role_changed_for_blocked_clients(change, turn);
+        if !turn.behaviour.redis.history_is_kept {
+            // 6.2 makes its replicas resync, including the target of a failover
+            // (`replicationSetMaster`, 6.2.14, replication.c:2617). Since 7.0 they stay connected
+            // until the new data are loaded (PR 9323).
+            self.disconnect_replicas();
+        }
+        if was_primary {
+            // `replicationCachePrimaryUsingMyself` (8.0.1, replication.c:4097)
+            self.cached = Some((self.replid, self.offset));
+        }
+        self.trace_role(turn);
+    }
+
+    /// `replicationUnsetPrimary` (8.0.1, replication.c:3810): the node becomes a primary with a new
+    /// replication ID, and disconnects its replicas so that they learn of it.
+    pub(super) fn replication_unset_primary(&mut self, turn: &mut Turn<'_>) {
+        self.primary = None;
+        self.close_link(turn);
+        self.held_stream.clear();
+        self.loading = None;
+        self.cached = None;
+        self.shift_replication_id(turn);
+        self.promoted_from = None;
+        self.increment_epoch(turn);
+        self.disconnect_replicas();
+        self.link.repl_state = ReplState::None;
+        self.trace_role(turn);
+        self.stop_holding(turn);
+    }
+
+    /// `shiftReplicationId` (8.0.1, replication.c:1836)
+    fn shift_replication_id(&mut self, turn: &Turn<'_>) {
+        if turn.has(Defect::ReplidKept) {
+            return;
+        }
+        let is_kept = !turn.has(Defect::SecondReplidForgotten);
+        self.replid2 = is_kept.then_some(self.replid);
+        self.second_replid_offset = self.offset + 1;
+        self.replid = self.new_replid();
+    }
+
+    pub(super) fn close_link(&mut self, turn: &mut Turn<'_>) {
+        if self.link.is_dialled() {
+            turn.effects.push(Effect::LinkClose(self.link.number));
+        }
+        self.link.repl_state = ReplState::None;
+    }
+
+    /// `connectWithPrimary` (8.0.1, replication.c:3680). A primary connects only to the target of
+    /// its failover (demote-when-connected).
+    pub(super) fn connect_with_primary(&mut self, turn: &mut Turn<'_>) {
+        let Some(primary) = self.primary.or(self.failover.candidate()) else {
+            return;
+        };
+        self.link.number.0 += 1;
+        self.link.repl_state = ReplState::Connecting;
+        self.link.last_io = turn.now;
+        turn.effects.push(Effect::Dial(self.link.number, primary));
+    }
+
+    pub(super) fn send_primary(&mut self, command: Command, turn: &mut Turn<'_>) {
+        let request = Message::own(command);
+        turn.effects
+            .push(Effect::LinkSend(self.link.number, request));
+    }
+
+    /// Starts the handshake with PING.
+    pub(super) fn link_connected(&mut self, link: LinkNo, turn: &mut Turn<'_>) {
+        if link != self.link.number || self.link.repl_state != ReplState::Connecting {
+            return;
+        }
+        self.link.repl_state = ReplState::ReceivePing;
+        self.link.last_io = turn.now;
+        self.send_primary(Command::Ping, turn);
+    }
+
+    /// Handles a failed connection attempt.
+    ///
+    /// Under [`Promotion::Idempotent`] an old primary retries an unanswered PSYNC, unless the
+    /// connection is refused. In that case the target's process has died, and its promotion is not
+    /// persisted.
+    pub(super) fn link_failed(&mut self, link: LinkNo, why: ConnectFailure, turn: &mut Turn<'_>) {
+        let psync_unanswered = link == self.link.number
+            && self.link.repl_state == ReplState::Connecting
+            && self.failover.psync_sent;
+        self.link_lost(link, turn);
+        match (why, turn.behaviour.promotion) {
+            (ConnectFailure::Refused, Promotion::Idempotent) if psync_unanswered => {
+                self.psync_failed(turn);
+            }
+            (
+                ConnectFailure::Refused | ConnectFailure::TimedOut,
+                Promotion::Idempotent | Promotion::Once,
+            ) => {}
+        }
+    }
+
+    /// Handles the failure or closure of the link.
+    ///
+    /// - Before PSYNC, the next `replicationCron` retries the handshake.
+    /// - While waiting for the reply to PSYNC this is PSYNC_TRY_LATER, which aborts a failover
+    ///   unless promotions are idempotent.
+    /// - During a transfer the node reconnects at once (`cancelReplicationHandshake(1)`). A
+    ///   download thread is polled only by `replicationCron`.
+    /// - Once connected, `replicationHandlePrimaryDisconnection` (8.0.1, replication.c:3865)
+    ///   reconnects at once.
+    pub(super) fn link_lost(&mut self, link: LinkNo, turn: &mut Turn<'_>) {
+        if link != self.link.number || !self.link.is_dialled() {
+            return;
+        }
+        let state = std::mem::replace(&mut self.link.repl_state, ReplState::Connect);
+        match state {
+            ReplState::None
+            | ReplState::Connect
+            | ReplState::Connecting
+            | ReplState::ReceivePing
+            | ReplState::ReceiveAuth
+            | ReplState::ReceiveAddress
+            | ReplState::ReceiveCapa(_)
+            | ReplState::Ready => {
+                if turn.has(Defect::NothingRetried) {
+                    self.psync_failed(turn);
+                }
+            }
+            ReplState::Transfer(..) => {
+                match turn.behaviour.snapshot_reader {
+                    SnapshotReader::EventLoop => self.connect_with_primary(turn),
+                    SnapshotReader::Thread => {}
+                }
+                self.trace_role(turn);
+            }
+            ReplState::Received {
+                replid,
+                offset,
+                snapshot,
+                closed: _,
+            } => {
+                self.link.repl_state = ReplState::Received {
+                    replid,
+                    offset,
+                    snapshot,
+                    closed: true,
+                };
+            }
+            ReplState::ReceivePsync => match turn.behaviour.promotion {
+                Promotion::Once => self.psync_failed(turn),
+                // The outcome is unknown, so the next `replicationCron` retries.
+                Promotion::Idempotent => {}
+            },
+            ReplState::Connected => {
+                self.cache_primary(turn);
+                self.stop_holding(turn);
+                self.connect_with_primary(turn);
+                self.trace_role(turn);
+            }
+        }
+    }
+
+    /// Caches the replication ID and offset for a partial resync, as `freeClient` does. It caches
+    /// nothing for a primary client that is blocked by a pause, so `PSYNC ? -1` follows (7.2.7,
+    /// networking.c:1586; 8.0.1, networking.c:1675).
+    fn cache_primary(&mut self, turn: &Turn<'_>) {
+        let blocked = !self.held_stream.is_empty();
+        let kept = !blocked && !turn.has(Defect::PlaceForgotten);
+        self.cached = kept.then_some((self.replid, self.offset));
+        self.held_stream.clear();
+        self.link.down_since = Some(turn.now);
+    }
+
+    /// Closes the link to try again at the next `replicationCron`.
+    fn retry_link(&mut self, turn: &mut Turn<'_>) {
+        self.close_link(turn);
+        self.link.repl_state = ReplState::Connect;
+    }
+
+    /// Handles a refused or interrupted PSYNC, which aborts a failover.
+    fn psync_failed(&mut self, turn: &mut Turn<'_>) {
+        if self.failover.state == FailoverState::InProgress {
+            self.abort_failover(FailoverEnd::Rejected, turn);
+        }
+    }
+
+    /// Handles a message from the primary.
+    pub(super) fn link_message(&mut self, link: LinkNo, message: Message, turn: &mut Turn<'_>) {
+        if link != self.link.number || !self.link.is_dialled() {
+            return;
+        }
+        self.link.last_io = turn.now;
+        match message {
+            Message::Reply { reply, .. } => self.handshake_reply(reply, turn),
+            Message::Stream(entry) => self.receive_stream(entry, turn),
+            Message::Snapshot(id) => self.receive_snapshot(id, turn),
+            Message::Bus(_) => unreachable!("the bus has links of its own"),
+            Message::Request(_) | Message::Bytes { .. } => {}
+        }
+    }
+
+    /// `syncWithPrimary` (8.0.1, replication.c:3333)
+    fn handshake_reply(&mut self, reply: Reply, turn: &mut Turn<'_>) {
+        match self.link.repl_state {
+            ReplState::ReceivePing => {
+                // -NOAUTH counts as a valid reply.
+                if matches!(reply, Reply::Error(error) if error != ErrorKind::NoAuth) {
+                    self.retry_link(turn);
+                    return;
+                }
+                self.link.repl_state = ReplState::ReceiveAddress;
+                if turn.config.primaryauth {
+                    self.link.repl_state = ReplState::ReceiveAuth;
+                    self.send_primary(Command::Auth, turn);
+                }
+                self.send_primary(Command::ReplConfAddress(AddressBook::of(self.node)), turn);
+            }
+            ReplState::ReceiveAuth => {
+                if matches!(reply, Reply::Error(_)) {
+                    self.retry_link(turn);
+                    return;
+                }
+                self.link.repl_state = ReplState::ReceiveAddress;
+            }
+            ReplState::ReceiveAddress => {
+                let mut outstanding = 1;
+                let dual =
+                    turn.behaviour.dual_channel && turn.config.dual_channel_replication_enabled;
+                let capa = if dual {
+                    Command::ReplConfCapaDualChannel
+                } else {
+                    Command::ReplConfCapa
+                };
+                self.send_primary(capa, turn);
+                if turn.behaviour.replconf_version {
+                    outstanding += 1;
+                    self.send_primary(Command::ReplConfVersion, turn);
+                }
+                self.link.repl_state = ReplState::ReceiveCapa(outstanding);
+            }
+            ReplState::ReceiveCapa(outstanding) => {
+                if outstanding > 1 {
+                    self.link.repl_state = ReplState::ReceiveCapa(outstanding - 1);
+                    return;
+                }
+                if self.primary.is_none() {
+                    // `update_failover_status` continues in this turn's `beforeSleep`.
+                    self.link.repl_state = ReplState::Ready;
+                    return;
+                }
+                self.send_psync(turn);
+            }
+            ReplState::ReceivePsync => self.psync_reply(reply, turn),
+            ReplState::None
+            | ReplState::Connect
+            | ReplState::Connecting
+            | ReplState::Ready
+            | ReplState::Transfer(..)
+            | ReplState::Received { .. }
+            | ReplState::Connected => {}
+        }
+    }
+
+    /// `PSYNC replid offset [FAILOVER]` (8.0.1, replication.c:3044)
+    pub(super) fn send_psync(&mut self, turn: &mut Turn<'_>) {
+        let failover = self.failover.state == FailoverState::InProgress;
+        let (replid, offset) = match self.cached {
+            Some((replid, offset)) => (Some(replid), offset + 1),
+            None => (None, 0),
+        };
+        self.failover.psync_sent |= failover;
+        let epoch = self.advertised_epoch(turn);
+        self.link.repl_state = ReplState::ReceivePsync;
+        self.send_primary(
+            Command::Psync {
+                replid,
+                offset: Offset::from(offset),
+                failover,
+                epoch,
+            },
+            turn,
+        );
+    }
+
+    /// Handles the reply to PSYNC, which also decides a failover (8.0.1, replication.c:3564).
+    fn psync_reply(&mut self, reply: Reply, turn: &mut Turn<'_>) {
+        match reply {
+            Reply::NewLine => {}
+            Reply::Continue { replid, epoch } => {
+                self.adopt_epoch(epoch);
+                if replid != self.replid {
+                    // The cached primary's id becomes the second one, the new one is adopted, and
+                    // the node's replicas must learn of it.
+                    self.replid2 = Some(self.replid);
+                    self.second_replid_offset = self.offset + 1;
+                    self.replid = replid;
+                    self.disconnect_replicas();
+                }
+                self.cached = None;
+                if self.backlog.is_missing() {
+                    // `replicaTryPartialResynchronization`
+                    self.backlog.start_at(self.offset);
+                }
+                self.link.repl_state = ReplState::Connected;
+                if std::mem::take(&mut self.link.first_ack_due) {
+                    self.send_ack(turn);
+                }
+                self.trace_role(turn);
+                self.failover_succeeded(turn);
+            }
+            Reply::FullResync {
+                replid,
+                offset,
+                epoch,
+            } => {
+                self.adopt_epoch(epoch);
+                // Since 7.0 the node keeps all of this until `load_snapshot`. 6.2 discards it now
+                // (`slaveTryPartialResynchronization` and `syncWithMaster`, 6.2.14, replication.c),
+                // so an interrupted transfer costs another full resync.
+                if !turn.behaviour.redis.history_is_kept {
+                    self.cached = None;
+                    self.disconnect_replicas();
+                    self.backlog.forget();
+                }
+                self.link.repl_state = ReplState::Transfer(replid, offset.bytes());
+                self.trace_role(turn);
+                self.failover_succeeded(turn);
+            }
+            // The snapshot follows.
+            Reply::DualChannelSync => match turn.behaviour.dual_channel_reply {
+                DualChannelReply::Refuses if self.failover.state == FailoverState::InProgress => {
+                    self.retry_link(turn);
+                    self.psync_failed(turn);
+                }
+                DualChannelReply::Refuses | DualChannelReply::Accepts => {
+                    self.failover_succeeded(turn);
+                }
+            },
+            Reply::Error(_) => {
+                self.retry_link(turn);
+                self.psync_failed(turn);
+            }
+            Reply::Ok
+            | Reply::Pong
+            | Reply::Queued
+            | Reply::Nil
+            | Reply::Int(_)
+            | Reply::Value(_)
+            | Reply::Array(_)
+            | Reply::Elements(_)
+            | Reply::Subscribed
+            | Reply::Published(_)
+            | Reply::Redirect(_)
+            | Reply::Topology(_)
+            | Reply::Reset
+            | Reply::ConfigEpoch { .. }
+            | Reply::Encoding(_)
+            | Reply::Sentinel(_)
+            | Reply::Module(_)
+            | Reply::Info { .. } => {
+                unreachable!("PSYNC is never answered by {reply:?}")
+            }
+        }
+    }
+
+    fn failover_succeeded(&mut self, turn: &mut Turn<'_>) {
+        if self.failover.state == FailoverState::InProgress {
+            self.clear_failover_state(FailoverEnd::Success, turn);
+        }
+    }
+
+    /// Applies an entry from the primary, unless a pause of this node holds it back.
+    pub(super) fn receive_stream(&mut self, entry: StreamEntry, turn: &mut Turn<'_>) {
+        if self.link.repl_state != ReplState::Connected {
+            return;
+        }
+        if !self.held_stream.is_empty() || self.stream_is_paused(entry.op) {
+            self.held_stream.push_back(entry);
+            return;
+        }
+        self.apply_stream(entry, turn);
+    }
+
+    /// Applies held-back entries, up to the first one that is still paused.
+    pub(super) fn apply_held_stream(&mut self, turn: &mut Turn<'_>) {
+        while let Some(entry) = self.held_stream.front().copied() {
+            if self.stream_is_paused(entry.op) {
+                return;
+            }
+            self.held_stream.pop_front();
+            if !turn.has(Defect::PausedStreamLost) {
+                self.apply_stream(entry, turn);
+            }
+        }
+    }
+
+    /// Executes a stream entry and forwards it unchanged to the node's own replicas.
+    fn apply_stream(&mut self, entry: StreamEntry, turn: &mut Turn<'_>) {
+        let end = entry.end.bytes();
+        assert!(end > self.offset, "the stream has no repetitions");
+        match entry.op {
+            ReplOp::Ping
+            | ReplOp::GetAck
+            | ReplOp::HandOver(_)
+            | ReplOp::HandOverOff
+            | ReplOp::TakeOver(_) => {}
+            ReplOp::ImportBegins(_) | ReplOp::Import(..) | ReplOp::ImportEnds(_) => {
+                self.apply_import(entry.op, turn);
+            }
+            ReplOp::Publish(channel, message) => {
+                self.publish(channel, message, turn);
+            }
+            ReplOp::Set(..)
+            | ReplOp::Incr(..)
+            | ReplOp::Del(..)
+            | ReplOp::LPush(..)
+            | ReplOp::LPop(..)
+            | ReplOp::RPush(..)
+            | ReplOp::XAdd(..)
+            | ReplOp::FlushAll(_)
+            | ReplOp::ExpireAt(..)
+            | ReplOp::Expired(_) => {
+                // On a writable replica the key may have another type, and then stays unchanged.
+                let _ = self.data.apply(entry.op);
+                if turn.has(Defect::WritesReplicatedTwice) {
+                    let _ = self.data.apply(entry.op);
+                }
+                self.touch_watched(entry.op);
+            }
+        }
+        let before = self.offset;
+        self.offset = end;
+        self.backlog.push(end, entry.op);
+        if turn.has(Defect::AcknowledgedAtOnce) {
+            self.send_ack(turn);
+        }
+        match entry.op {
+            // `reploff` advances only after a command is processed (`commandProcessed`), and
+            // `replicationSendAck` runs during GETACK. Recorded replicas accordingly replied with
+            // the offset before GETACK, and acknowledged the rest a second later.
+            ReplOp::GetAck => self.send_primary(Command::ReplConfAck(before.into()), turn),
+            ReplOp::HandOver(target) => self.handle_failover_announcement(target, turn),
+            ReplOp::HandOverOff => self.stop_holding(turn),
+            ReplOp::TakeOver(replica) => self.handle_takeover_request(replica, turn),
+            // A client can block in XREAD on a replica.
+            ReplOp::XAdd(key, _) if !self.blocked.is_empty() => self.serve_stream(key, turn),
+            ReplOp::Ping
+            | ReplOp::Publish(..)
+            | ReplOp::Set(..)
+            | ReplOp::Incr(..)
+            | ReplOp::Del(..)
+            | ReplOp::LPush(..)
+            | ReplOp::LPop(..)
+            | ReplOp::RPush(..)
+            | ReplOp::XAdd(..)
+            | ReplOp::FlushAll(_)
+            | ReplOp::ExpireAt(..)
+            | ReplOp::Expired(_)
+            | ReplOp::ImportBegins(_)
+            | ReplOp::Import(..)
+            | ReplOp::ImportEnds(_) => {}
+        }
+    }
+
+    /// `replicationSendAck` (8.0.1, replication.c:4003)
+    pub(super) fn send_ack(&mut self, turn: &mut Turn<'_>) {
+        let offset = self.offset;
+        self.send_primary(Command::ReplConfAck(offset.into()), turn);
+    }
+}

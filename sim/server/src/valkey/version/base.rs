@@ -1,0 +1,259 @@
+//! The modelled server versions, and the mapping of version strings to them.
+
+use strum::{EnumCount, VariantArray};
+
+use super::behaviour::{self, BEHAVIOURS, Behaviour};
+
+/// A server version to which remedies can be applied.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
+pub enum BaseVersion {
+    /// Redis 6.2.0 to 6.2.7.
+    V6_2_7,
+    /// Redis 6.2.8 and later.
+    V6_2,
+    /// 7.2.7.
+    V7_2_7,
+    /// 8.0.0-rc1, which has the redirect loop of issue 821.
+    V8_0_0Rc1,
+    /// 8.0.1, the version with the merged fix.
+    V8_0_1,
+    /// 8.0.5 and later, which changed cluster elections.
+    V8_0_9,
+    /// 8.1.0 and 8.1.1.
+    V8_1_1,
+    /// 8.1.2 and later.
+    V8_1,
+    /// 9.0.
+    V9_0,
+    /// 9.1.
+    V9_1,
+    /// 9.2, modelled in part from its source.
+    V9_2,
+}
+
+impl BaseVersion {
+    /// All versions, oldest first.
+    pub const ALL: [BaseVersion; BaseVersion::COUNT] =
+        *BaseVersion::VARIANTS.first_chunk().unwrap();
+
+    /// Returns the version's behaviour without remedies.
+    pub const fn behaviour(self) -> Behaviour {
+        match self {
+            BaseVersion::V6_2_7 => behaviour::V6_2_7,
+            BaseVersion::V6_2 => behaviour::V6_2,
+            BaseVersion::V7_2_7 => behaviour::V7_2_7,
+            BaseVersion::V8_0_0Rc1 => behaviour::RC1,
+            BaseVersion::V8_0_1 => behaviour::V8_0_1,
+            BaseVersion::V8_0_9 => behaviour::V8_0_9,
+            BaseVersion::V8_1_1 => behaviour::V8_1_1,
+            BaseVersion::V8_1 => behaviour::V8_1,
+            BaseVersion::V9_0 => behaviour::V9_0,
+            BaseVersion::V9_1 => behaviour::V9_1,
+            BaseVersion::V9_2 => behaviour::V9_2,
+        }
+    }
+
+    /// Returns the version number, such as `8.0.1`.
+    pub const fn name(self) -> &'static str {
+        self.behaviour().name
+    }
+}
+
+/// Major, minor and patch number.
+type VersionNumber = (u32, u32, u32);
+
+/// The lowest patch number of a release candidate for the next minor version. 8.0.0-rc1 reports
+/// 7.9.240 (`VALKEY_VERSION`, version.h).
+const CANDIDATE: u32 = 240;
+
+impl Behaviour {
+    /// Returns the behaviour of a server with this version, or `None` if the version is not
+    /// modelled. Accepts `8.1.8`, `8.0.0-rc1`, `unstable`, or the output of `--version`, such as
+    /// `Valkey server v=9.1.2 sha=…`.
+    ///
+    /// - Redis 6.2 has two behaviours: up to 6.2.7, and from 6.2.8. Redis 7.0 and 7.2 map to 7.2.7.
+    /// - 8.0.0-rc2 and later candidates map to 8.0.1, as does the development version of October
+    ///   2024 (`unstable`, `v=255.255.255`). That of 2 June 2026 (`unstable-20260602`) maps to 9.1,
+    ///   from which it differs by PR 3505. Other development versions are not modelled, and their
+    ///   version strings do not distinguish them.
+    /// - Patch releases that changed cluster elections have their own behaviours: 8.0.5 and later
+    ///   map to 8.0.9, and 8.1.0 and 8.1.1 map to 8.1.1.
+    /// - Release candidates of 9.0 are not modelled, because it is unknown which of them include PR
+    ///   2329.
+    pub fn of_server(version: &str) -> Option<&'static Behaviour> {
+        Some(behaviour_of(base_of(extract_version(version))?))
+    }
+
+    /// Returns the behaviour of a plain release number such as `8.0.7` or `7.0`, if it is modelled.
+    pub(super) fn of_release(number: &str) -> Option<&'static Behaviour> {
+        let is_number = |c: char| c.is_ascii_digit() || c == '.';
+        let base = number.chars().all(is_number).then(|| base_of(number))??;
+        Some(behaviour_of(base))
+    }
+}
+
+fn behaviour_of(base: BaseVersion) -> &'static Behaviour {
+    let plain = BEHAVIOURS.iter().find(|known| known.name == base.name());
+    plain.expect("every version has a behaviour")
+}
+
+/// Returns the word after `v=`, or all of `version` if there is none.
+fn extract_version(version: &str) -> &str {
+    let words = || version.split_whitespace();
+    let after = words().find_map(|word| word.strip_prefix("v="));
+    after.unwrap_or(version.trim())
+}
+
+/// Splits a version into its number and suffix. The suffix of `8.0.0-rc1` is `rc1`.
+fn parse_version(version_string: &str) -> Option<(VersionNumber, &str)> {
+    let (number, suffix) = version_string
+        .split_once(['-', '+'])
+        .unwrap_or((version_string, ""));
+    let mut parts = number.split('.').map(|part| part.parse::<u32>().ok());
+    let number = (
+        parts.next()??,
+        parts.next()??,
+        parts.next().unwrap_or(Some(0))?,
+    );
+    parts.next().is_none().then_some((number, suffix))
+}
+
+fn base_of(version_string: &str) -> Option<BaseVersion> {
+    match version_string {
+        // A version without a patch number means its latest patch release.
+        "6.2" => return Some(BaseVersion::V6_2),
+        "8.1" => return Some(BaseVersion::V8_1),
+        "unstable" => return Some(BaseVersion::V8_0_1),
+        "unstable-20260602" => return Some(BaseVersion::V9_1),
+        _ => {}
+    }
+    let (number, suffix) = parse_version(version_string)?;
+    let candidate = suffix.starts_with("rc");
+    match number {
+        (255, 255, 255) => Some(BaseVersion::V8_0_1),
+        (6, 2, 0..8) => Some(BaseVersion::V6_2_7),
+        (6, 2, _) => Some(BaseVersion::V6_2),
+        (7, 0 | 2, _) => Some(BaseVersion::V7_2_7),
+        (7, 9, CANDIDATE) => Some(BaseVersion::V8_0_0Rc1),
+        (7, 9, patch) if patch > CANDIDATE => Some(BaseVersion::V8_0_1),
+        (8, 0, 0) if suffix == "rc1" => Some(BaseVersion::V8_0_0Rc1),
+        (8, 0, patch) if patch >= CANDIDATE => Some(BaseVersion::V8_1_1),
+        (8, 0, 0..5) => Some(BaseVersion::V8_0_1),
+        (8, 0, _) => Some(BaseVersion::V8_0_9),
+        (8, 1, 0..2) => Some(BaseVersion::V8_1_1),
+        (8, 1, patch) if patch < CANDIDATE => Some(BaseVersion::V8_1),
+        (9, 0, 0) if candidate => None,
+        (9, 0, patch) if patch >= CANDIDATE => Some(BaseVersion::V9_1),
+        (9, 0, _) => Some(BaseVersion::V9_0),
+        (9, 1, patch) if patch < CANDIDATE => Some(BaseVersion::V9_1),
+        (9, 2, patch) if patch < CANDIDATE => Some(BaseVersion::V9_2),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_strings_map_to_behaviours() {
+        for (version, behaviour) in [
+            ("7.2.7", Some("7.2.7")),
+            (
+                "Server v=7.2.7 sha=00000000:0 malloc=libc bits=64",
+                Some("7.2.7"),
+            ),
+            (
+                "Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc",
+                Some("7.2.7"),
+            ),
+            ("8.0.0-rc1", Some("8.0.0-rc1")),
+            (
+                "Valkey server v=7.9.240 sha=00000000:1 malloc=libc",
+                Some("8.0.0-rc1"),
+            ),
+            ("Valkey server v=7.9.241 sha=00000000:1", Some("8.0.1")),
+            ("8.0.0-rc2", Some("8.0.1")),
+            ("8.0.1", Some("8.0.1")),
+            ("8.0.1-deb", Some("8.0.1")),
+            ("8.0.1+dfsg1-1~bpo12+1", Some("8.0.1")),
+            (
+                "Valkey server v=8.0.1 sha=00000000:0 malloc=jemalloc-5.3.0",
+                Some("8.0.1"),
+            ),
+            ("unstable", Some("8.0.1")),
+            ("Valkey server v=255.255.255 sha=00000000:1", Some("8.0.1")),
+            ("unstable-20260602", Some("9.1")),
+            ("8.0.4", Some("8.0.1")),
+            ("8.0.5", Some("8.0.9")),
+            ("8.0.11", Some("8.0.9")),
+            ("8.0.240", Some("8.1.1")),
+            ("8.1.0", Some("8.1.1")),
+            ("8.1.2", Some("8.1")),
+            ("8.1", Some("8.1")),
+            ("8.1.8", Some("8.1")),
+            ("8.1.240", None),
+            ("9.0.0-rc1", None),
+            ("9.0.0", Some("9.0")),
+            ("Valkey server v=9.0.5 sha=00000000:1", Some("9.0")),
+            ("9.0.240", Some("9.1")),
+            ("9.1.0", Some("9.1")),
+            (
+                "Valkey server v=9.1.2 sha=00000000:1 malloc=libc bits=64",
+                Some("9.1"),
+            ),
+            ("9.1.240", None),
+            ("9.2.0", Some("9.2")),
+            ("9.2.240", None),
+            ("7.4.1", None),
+            ("10.0.0", None),
+            ("6.2.6", Some("6.2.7")),
+            ("6.2.8", Some("6.2")),
+            (
+                "Redis server v=6.2.14 sha=40305114:0 malloc=libc",
+                Some("6.2"),
+            ),
+            ("6.0.16", None),
+            ("5.0.7", None),
+            ("8", None),
+            ("8.0.1.2", None),
+            ("eight", None),
+            ("", None),
+        ] {
+            let found = Behaviour::of_server(version).map(|behaviour| behaviour.name);
+            assert_eq!(found, behaviour, "{version}");
+        }
+    }
+
+    #[test]
+    fn a_release_is_known_by_its_number_alone() {
+        for (number, behaviour) in [
+            ("8.1.3", Some("8.1")),
+            ("8.0.2", Some("8.0.1")),
+            ("7.0.15", Some("7.2.7")),
+            ("8.2.1", None),
+            ("8.0.1-target-holds", None),
+            ("8.0.1+dfsg1", None),
+            ("unstable", None),
+            ("", None),
+        ] {
+            let found = Behaviour::of_release(number).map(|behaviour| behaviour.name);
+            assert_eq!(found, behaviour, "{number}");
+        }
+        let found = Behaviour::find("8.1.3+target-holds").map(|behaviour| behaviour.name);
+        assert_eq!(found, Ok("8.1+target-holds"));
+    }
+
+    /// The name and aliases of each base version map back to it.
+    #[test]
+    fn names_of_versions_are_versions() {
+        for base in BaseVersion::ALL {
+            let behaviour = base.behaviour();
+            let aliases = behaviour.aliases.iter().filter(|alias| **alias != "none");
+            for name in aliases.chain([&behaviour.name]) {
+                let found = Behaviour::of_server(name).map(|found| found.name);
+                assert_eq!(found, Some(behaviour.name), "{name}");
+            }
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! Behaviours that stand for real binaries.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::text::{quoted, shell_word};
+use crate::valkey::{BaseVersion, Behaviour, behaviour_named};
+
+/// A server binary.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ServerBuild {
+    /// The node or Sentinel that runs it. Absent for the default binary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// `valkey` or `redis`.
+    pub product: String,
+    /// The version that `--version` prints.
+    pub version: String,
+    /// The XXH3-128 hash of the executable, as `xxhsum -H2` prints it.
+    pub hash: String,
+}
+
+impl ServerBuild {
+    /// Returns the first eight digits of the hash.
+    pub fn short_hash(&self) -> &str {
+        self.hash.get(..8).unwrap_or(&self.hash)
+    }
+
+    /// Returns a label such as `valkey-9.1.0@5f3a09c1` or `old=redis-7.0.15@77b20c4e`.
+    pub fn label(&self) -> String {
+        let node = self.node.as_ref().map(|node| format!("{node}="));
+        let (node, hash) = (node.unwrap_or_default(), self.short_hash());
+        format!("{node}{}-{}@{hash}", self.product, self.version)
+    }
+}
+
+/// A choice of server binaries. The world, which can start them, downcasts it to its own type.
+pub trait Binaries: Any + Debug + Send + Sync {
+    /// Returns the binaries, the default one first.
+    fn builds(&self) -> Vec<ServerBuild>;
+
+    /// Returns the shell-quoted command-line options that select the same binaries.
+    fn options(&self) -> String;
+}
+
+type Entry = (&'static Behaviour, &'static dyn Binaries);
+
+/// The binaries live beside their behaviours, so that `Behaviour` remains plain data.
+static REGISTRY: Mutex<Vec<Entry>> = Mutex::new(Vec::new());
+
+fn registry() -> MutexGuard<'static, Vec<Entry>> {
+    // The list is only pushed to, so a panic cannot have left it inconsistent.
+    REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Returns the behaviour of real servers that this process last registered under `name`.
+pub(crate) fn registered(name: &str) -> Option<&'static Behaviour> {
+    let registry = registry();
+    let mut behaviours = registry.iter().rev().map(|(behaviour, _)| *behaviour);
+    behaviours.find(|behaviour| behaviour.name == name)
+}
+
+/// Returns the error message for a name of real servers whose binaries were not given.
+pub fn binaries_missing(name: &str) -> String {
+    format!(
+        "{} names real servers: pass their binaries with --server PATH",
+        quoted(name)
+    )
+}
+
+/// Binaries that stored results identify by this name, and that cannot be started.
+#[derive(Debug)]
+struct Absent(String);
+
+impl Binaries for Absent {
+    fn builds(&self) -> Vec<ServerBuild> {
+        Vec::new()
+    }
+
+    fn options(&self) -> String {
+        let labels = self.0.split(',');
+        let hashes: Vec<&str> = labels
+            .filter_map(|label| Some(label.rsplit_once('@')?.1))
+            .collect();
+        format!("--server PATH --build {}", shell_word(&hashes.join(",")))
+    }
+}
+
+fn nearest_model(build: &ServerBuild) -> Option<&'static Behaviour> {
+    // Valkey forked from Redis 7.2. Later Redis versions share only their numbers with Valkey's.
+    let after_fork = build.product == "redis" && !build.version.starts_with("6.");
+    Behaviour::of_server(if after_fork { "7.2.7" } else { &build.version })
+}
+
+impl Behaviour {
+    /// Returns a behaviour under which all nodes and Sentinels are real processes. It lives as long
+    /// as the program.
+    ///
+    /// Its name has the version and the hash of each binary, such as `valkey-9.1.0@5f3a09c1`, so
+    /// every report and checkpoint identifies them. Its [`base`](Behaviour::base) is the modelled
+    /// version nearest to the default binary.
+    pub fn of_real_servers(binaries: impl Binaries) -> &'static Behaviour {
+        let builds = binaries.builds();
+        let nearest = builds.first().and_then(nearest_model);
+        let labels: Vec<String> = builds.iter().map(|build| build.label()).collect();
+        Behaviour::register(labels.join(","), nearest, binaries)
+    }
+
+    /// Returns the behaviour that stored results name. If that is a set of real servers whose
+    /// binaries were not given, the behaviour labels results and any run under it fails.
+    ///
+    /// # Errors
+    /// If the name is of a modelled version that does not exist.
+    pub fn of_results(name: &str) -> Result<&'static Behaviour, String> {
+        if name.contains('@') && registered(name).is_none() {
+            return Ok(Behaviour::register(
+                name.to_owned(),
+                None,
+                Absent(name.to_owned()),
+            ));
+        }
+        behaviour_named(name)
+    }
+
+    fn register(
+        name: String,
+        nearest: Option<&Behaviour>,
+        binaries: impl Binaries,
+    ) -> &'static Behaviour {
+        let behaviour = Box::leak(Box::new(Behaviour {
+            name: name.leak(),
+            aliases: &[],
+            summary: "Real server binaries, run in virtual time.",
+            source: "The binaries given with --server.",
+            ..nearest
+                .map_or(BaseVersion::V9_1, |model| model.base)
+                .behaviour()
+        }));
+        registry().push((behaviour, Box::leak(Box::new(binaries))));
+        behaviour
+    }
+
+    /// Returns the real binaries that this behaviour stands for, if any.
+    pub fn binaries(&self) -> Option<&'static dyn Binaries> {
+        let registry = registry();
+        let entry = registry
+            .iter()
+            .find(|(known, _)| std::ptr::eq(*known, self));
+        entry.map(|(_, binaries)| *binaries)
+    }
+
+    /// Returns the name under which a scenario file can refer to this behaviour. A scenario never
+    /// names a program, so for real servers this is the nearest modelled version.
+    pub fn name_in_scenarios(&self) -> &'static str {
+        self.binaries().map_or(self.name, |_| self.base.name())
+    }
+
+    /// Returns the shell-quoted command-line options that select this behaviour.
+    pub fn options(&self) -> String {
+        match self.binaries() {
+            Some(binaries) => binaries.options(),
+            None => format!("--behaviour {}", shell_word(self.name)),
+        }
+    }
+}

@@ -1,0 +1,310 @@
+//! Version differences in cluster mode, as data.
+//!
+//! All of them are in `cluster_legacy.c`. Each field names the pull request that introduced it.
+
+/// The delay between the failure of a primary and its replica's request for votes.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ElectionDelay {
+    /// 500 ms, plus up to 500 ms at random, plus 1 s for each replica with a better rank (up to
+    /// 8.1).
+    HalfASecond,
+    /// The same, with a thirtieth of the node timeout in place of 500 ms if that is less. A replica
+    /// without data waits another 500 ms (9.0, PR 2449).
+    ByNodeTimeout {
+        /// The process survives a node timeout below 30 ms, whose thirtieth is zero. 9.0.0 divides
+        /// by it.
+        survives_zero: bool,
+    },
+}
+
+/// The handling of a packet in which a primary announces, under an outdated epoch, that it has
+/// become a replica.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum StalePackets {
+    /// If the sender's known epoch is greater, the node ignores the part about the new primary and
+    /// accepts the rest (8.0.1).
+    Believed,
+    /// The node drops the packet if the new primary's epoch is greater (PR 1777: 8.0.3, 8.1.1).
+    DroppedByPrimary,
+    /// The node also drops it if the sender's epoch is greater (PR 2811: 9.1).
+    DroppedByEither,
+}
+
+/// The way a node counts failure reports.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum FailureReports {
+    /// Every report counts for twice the node timeout, and only a voting primary can withdraw its
+    /// report (8.0).
+    OfAll,
+    /// Reports from nodes that no longer vote are ignored, and any node can withdraw its report (PR
+    /// 1184: 8.1).
+    OfVoters,
+    /// Report times are rounded up to whole seconds, so a report counts for up to 1 s longer (PR
+    /// 2277: 9.0).
+    BySecond,
+}
+
+/// The point at which a node announces a change of its role or epoch.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum BroadcastPolicy {
+    /// In its next PING or PONG, unless it was elected (8.0).
+    WithNextPing,
+    /// At once, by broadcasting a PONG (PR 1295 and PR 1813: 8.1).
+    AtOnce,
+    /// At once, and also when a replica leaves a primary that has become a replica (9.0).
+    AlsoOfSubReplicas,
+}
+
+/// The selection of nodes for the gossip section of a packet.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum GossipChoice {
+    /// Each node is picked at random (up to 9.0).
+    OneByOne,
+    /// Consecutive nodes, from a random start (PR 3258: 9.1).
+    InARow,
+}
+
+/// The test by which a replica abandons its election after refusals
+/// (`clusterProcessFailoverAuthNack`, 9.2).
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum LostElection {
+    /// The voters, minus those that have failed, minus those that have refused, are not a majority.
+    /// A voter that refuses and then fails is subtracted twice, and one that votes and then fails
+    /// is subtracted once (issue 4626).
+    ByNumbers,
+    /// The votes received plus the voters that can still vote are not a majority
+    /// ([`Remedy::AnswersByVoter`](super::Remedy::AnswersByVoter)).
+    ByVoter,
+}
+
+/// The vote refusals that count against an election.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum CountedRefusals {
+    /// All of them (9.2).
+    All,
+    /// Only those whose reason no longer applies in the next epoch
+    /// ([`Remedy::CurableRefusals`](super::Remedy::CurableRefusals)).
+    Curable,
+}
+
+/// The rules of cluster mode in which versions differ.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct ClusterRules {
+    /// The delay before a replica asks for votes.
+    pub election_delay: ElectionDelay,
+    /// Replicas of different failed primaries stagger their elections (PR 1018).
+    pub failed_primary_rank: bool,
+    /// A replica schedules its election in the turn in which it learns of the FAIL, rather than in
+    /// the next `clusterCron` (PR 2209).
+    pub planned_at_fail: bool,
+    /// The best-ranked replica asks for votes at once if all other replicas know of the FAIL. It
+    /// also gets votes from primaries that do not know yet (PR 2227).
+    pub best_replica_at_once: bool,
+    /// A replica keeps its primary-failed flag after it changes primary, so a later election
+    /// appears to be agreed (until PR 4533).
+    pub stale_fail_flag: bool,
+    /// A replica resets its election when another node has the same or a later epoch (PR 1339).
+    pub reset_by_foreign_epoch: bool,
+    /// A primary votes for the replicas of a given primary at most once in twice the node timeout
+    /// (until PR 1305 and PR 1356).
+    pub votes_are_rationed: bool,
+    /// A candidate that is refused for stale slot epochs gets an UPDATE that names the slots' owner
+    /// (PR 2178).
+    pub refusal_with_update: bool,
+    /// Voters send their refusals, and a replica restarts at once an election that it can no longer
+    /// win (`FAILOVER_AUTH_NACK`, PR 3833 and PR 4654).
+    pub refusal_is_told: bool,
+    /// The test for abandoning an election.
+    pub lost_election: LostElection,
+    /// The refusals that count against an election.
+    pub counted_refusals: CountedRefusals,
+    /// A vote that arrives between two elections counts for the second, although it was cast in the
+    /// epoch of the first (every version).
+    pub late_votes: bool,
+    /// A restarted primary votes before it considers the cluster healthy (until PR 1032).
+    pub restarted_votes: bool,
+    /// A manual failover resets the election in progress (PR 1274), and with `FORCE` it starts in
+    /// the same turn (PR 1067).
+    pub manual_resets_election: bool,
+    /// A manual failover schedules and starts its election in one turn (PR 1081).
+    pub manual_in_one_turn: bool,
+    /// `cluster-manual-failover-timeout` exists (PR 1690).
+    pub manual_timeout_option: bool,
+    /// A voting primary counts the failure reports as soon as it marks a node `PFAIL` (PR 1061).
+    pub fail_checked_at_pfail: bool,
+    /// The way failure reports are counted.
+    pub failure_reports: FailureReports,
+    /// Reconnects to an unreachable node are throttled (PR 2154).
+    pub dials_are_rationed: bool,
+    /// A link whose PING is unanswered for the node timeout is reopened, even if other data arrive
+    /// on it (PR 4171).
+    pub renewed_despite_data: bool,
+    /// The selection of nodes for gossip.
+    pub gossip_choice: GossipChoice,
+    /// A node accepts gossiped PONG times for a node that it cannot reach itself (until PR 2512).
+    pub gossip_about_lost: bool,
+    /// The point at which a change of role or epoch is announced.
+    pub news: BroadcastPolicy,
+    /// A primary that announces its demotion keeps its slots until another node claims them (8.0).
+    /// In earlier versions the slots have no owner meanwhile, so the receiver considers the cluster
+    /// down (`clusterProcessPacket`).
+    pub slots_outlive_role: bool,
+    /// A replica that joins another shard keeps reporting its offset from the old shard until it
+    /// has the new data (until PR 885).
+    pub keeps_old_place: bool,
+    /// A demoted primary's announcement of its new primary also moves its slots there (PR 2301).
+    pub slots_by_old_primary: bool,
+    /// The handling of outdated demotion announcements.
+    pub stale_packets: StalePackets,
+    /// A replica redirects keyless commands of clients with the redirect capability (PR 3505).
+    pub keyless_redirect: bool,
+    /// A script's write is checked against slot ownership before the node's role (measured with
+    /// 9.1.2; `scriptCall` of 8.0.1, script.c, has the opposite order).
+    pub script_slots_first: bool,
+    /// A restarted replica keeps the epoch that it had as a primary (until redis PR 10798).
+    pub replicas_keep_epochs: bool,
+    /// `CLUSTER FORGET` propagates to all nodes (7.2).
+    pub forgotten_by_all: bool,
+    /// A node sends MEET to a peer that does not connect back, so a forgotten node rejoins (PR
+    /// 1307).
+    pub greets_again: bool,
+    /// `CLUSTER MIGRATESLOTS` exists (PR 1949).
+    pub atomic_slot_migration: bool,
+    /// The target of a slot migration broadcasts its new slots in the turn in which it takes them
+    /// ([`Remedy::SlotsToldAtOnce`](super::Remedy::SlotsToldAtOnce)).
+    pub slots_told_at_once: bool,
+    /// A manual failover waits for the end of a slot migration
+    /// ([`Remedy::FailoverAfterSlots`](super::Remedy::FailoverAfterSlots)).
+    pub failover_after_slots: bool,
+    /// A node that joins another shard stands for election only after it has synced
+    /// ([`Remedy::StandsWhenSynced`](super::Remedy::StandsWhenSynced)).
+    pub stands_when_synced: bool,
+}
+
+impl ClusterRules {
+    /// Redis 6.2.
+    pub(crate) const V6_2: ClusterRules = ClusterRules {
+        replicas_keep_epochs: true,
+        forgotten_by_all: false,
+        ..ClusterRules::V7_2
+    };
+
+    /// Up to 7.2.
+    pub(crate) const V7_2: ClusterRules = ClusterRules {
+        slots_outlive_role: false,
+        ..ClusterRules::V8_0_RC1
+    };
+
+    /// 8.0.0-rc1.
+    pub(crate) const V8_0_RC1: ClusterRules = ClusterRules {
+        keeps_old_place: true,
+        ..ClusterRules::V8_0_1
+    };
+
+    /// 8.0.1 to 8.0.4, although 8.0.3 and 8.0.4 already drop stale packets.
+    pub(crate) const V8_0_1: ClusterRules = ClusterRules {
+        election_delay: ElectionDelay::HalfASecond,
+        failed_primary_rank: false,
+        planned_at_fail: false,
+        best_replica_at_once: false,
+        stale_fail_flag: false,
+        reset_by_foreign_epoch: false,
+        votes_are_rationed: true,
+        refusal_with_update: false,
+        refusal_is_told: false,
+        lost_election: LostElection::ByNumbers,
+        counted_refusals: CountedRefusals::All,
+        late_votes: true,
+        restarted_votes: true,
+        manual_resets_election: false,
+        manual_in_one_turn: false,
+        manual_timeout_option: false,
+        fail_checked_at_pfail: false,
+        failure_reports: FailureReports::OfAll,
+        dials_are_rationed: false,
+        renewed_despite_data: false,
+        gossip_choice: GossipChoice::OneByOne,
+        gossip_about_lost: true,
+        news: BroadcastPolicy::WithNextPing,
+        slots_outlive_role: true,
+        keeps_old_place: false,
+        slots_by_old_primary: false,
+        stale_packets: StalePackets::Believed,
+        keyless_redirect: false,
+        script_slots_first: false,
+        replicas_keep_epochs: false,
+        forgotten_by_all: true,
+        greets_again: false,
+        atomic_slot_migration: false,
+        slots_told_at_once: false,
+        failover_after_slots: false,
+        stands_when_synced: false,
+    };
+
+    /// 8.0.5 and later.
+    pub(crate) const V8_0_9: ClusterRules = ClusterRules {
+        reset_by_foreign_epoch: true,
+        refusal_with_update: true,
+        manual_resets_election: true,
+        stale_packets: StalePackets::DroppedByPrimary,
+        ..ClusterRules::V8_0_1
+    };
+
+    /// 8.1.0 and 8.1.1, although 8.1.0 still accepts stale packets.
+    pub(crate) const V8_1_1: ClusterRules = ClusterRules {
+        greets_again: true,
+        failed_primary_rank: true,
+        votes_are_rationed: false,
+        refusal_with_update: false,
+        manual_in_one_turn: true,
+        manual_timeout_option: true,
+        fail_checked_at_pfail: true,
+        failure_reports: FailureReports::OfVoters,
+        news: BroadcastPolicy::AtOnce,
+        ..ClusterRules::V8_0_9
+    };
+
+    /// 8.1.2 and later.
+    pub(crate) const V8_1: ClusterRules = ClusterRules {
+        refusal_with_update: true,
+        ..ClusterRules::V8_1_1
+    };
+
+    /// 9.0.
+    pub(crate) const V9_0: ClusterRules = ClusterRules {
+        election_delay: ElectionDelay::ByNodeTimeout {
+            survives_zero: false,
+        },
+        planned_at_fail: true,
+        failure_reports: FailureReports::BySecond,
+        dials_are_rationed: true,
+        gossip_about_lost: false,
+        news: BroadcastPolicy::AlsoOfSubReplicas,
+        slots_by_old_primary: true,
+        atomic_slot_migration: true,
+        ..ClusterRules::V8_1
+    };
+
+    /// 9.1.
+    pub(crate) const V9_1: ClusterRules = ClusterRules {
+        election_delay: ElectionDelay::ByNodeTimeout {
+            survives_zero: true,
+        },
+        best_replica_at_once: true,
+        stale_fail_flag: true,
+        restarted_votes: false,
+        gossip_choice: GossipChoice::InARow,
+        stale_packets: StalePackets::DroppedByEither,
+        script_slots_first: true,
+        ..ClusterRules::V9_0
+    };
+
+    /// 9.2, modelled in part from its source.
+    pub(crate) const V9_2: ClusterRules = ClusterRules {
+        stale_fail_flag: false,
+        refusal_is_told: true,
+        renewed_despite_data: true,
+        keyless_redirect: true,
+        ..ClusterRules::V9_1
+    };
+}

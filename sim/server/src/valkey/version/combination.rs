@@ -1,0 +1,531 @@
+//! Parsing of behaviour names (`BASE[+REMEDY…]`), with error messages.
+//!
+//! Combinations are interned, so equal ones are the same `&'static Behaviour`.
+
+use std::sync::Mutex;
+
+use super::base::BaseVersion;
+use super::behaviour::{BEHAVIOURS, Behaviour};
+use super::defect::Defect;
+use super::remedy::{Remedies, Remedy, RemedyAxis};
+use crate::text::{hint, no_such, quoted};
+
+/// An error in the name of a behaviour.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CombinationError {
+    /// The name, or its part before the first `+`, is not a known behaviour.
+    Unknown(String),
+    /// There is no such remedy.
+    UnknownRemedy(String),
+    /// There is no such defect.
+    UnknownDefect(String),
+    /// A remedy is named twice.
+    Twice(Remedy),
+    /// Two remedies change the same rule.
+    Contradiction(Remedy, Remedy),
+    /// The version already includes the remedy.
+    InBase(Remedy, BaseVersion),
+    /// The requested remedy (first) changes the same rule as one that the version includes
+    /// (second).
+    ContradictsBase(Remedy, Remedy, BaseVersion),
+    /// The remedy changes redirects, which the version does not have.
+    NeedsCapa(Remedy, BaseVersion),
+    /// The remedy needs vote refusals, which the version does not send.
+    NeedsRefusals(Remedy, BaseVersion),
+    /// The remedy needs `CLUSTER MIGRATESLOTS`, which the version does not have.
+    NeedsMigrations(Remedy, BaseVersion),
+}
+
+/// Returns the remedy that `base` already includes for `axis`.
+const fn built_in(base: BaseVersion, axis: RemedyAxis) -> Option<Remedy> {
+    match (base, axis) {
+        (
+            BaseVersion::V6_2_7 | BaseVersion::V6_2 | BaseVersion::V7_2_7 | BaseVersion::V8_0_0Rc1,
+            _,
+        ) => None,
+        (_, RemedyAxis::WhileInProgress) => Some(Remedy::Merged),
+        (BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2, RemedyAxis::BlockedClients) => {
+            Some(Remedy::RedirectAtCompletion)
+        }
+        (
+            BaseVersion::V8_0_1
+            | BaseVersion::V8_0_9
+            | BaseVersion::V8_1_1
+            | BaseVersion::V8_1
+            | BaseVersion::V9_0
+            | BaseVersion::V9_1
+            | BaseVersion::V9_2,
+            _,
+        ) => None,
+    }
+}
+
+/// Adds `remedy` to `remedies`, if it is compatible with them and with `base`.
+fn add_remedy(
+    base: BaseVersion,
+    remedies: Remedies,
+    remedy: Remedy,
+) -> Result<Remedies, CombinationError> {
+    if remedies.has(remedy) {
+        return Err(CombinationError::Twice(remedy));
+    }
+    if remedy.needs_capa() && !base.behaviour().capa {
+        return Err(CombinationError::NeedsCapa(remedy, base));
+    }
+    if remedy.needs_refusals() && !base.behaviour().cluster.refusal_is_told {
+        return Err(CombinationError::NeedsRefusals(remedy, base));
+    }
+    if remedy.needs_migrations() && !base.behaviour().cluster.atomic_slot_migration {
+        return Err(CombinationError::NeedsMigrations(remedy, base));
+    }
+    match built_in(base, remedy.axis()) {
+        Some(there) if there == remedy => return Err(CombinationError::InBase(remedy, base)),
+        Some(there) => return Err(CombinationError::ContradictsBase(remedy, there, base)),
+        None => {}
+    }
+    match remedies.iter().find(|other| other.axis() == remedy.axis()) {
+        Some(other) => Err(CombinationError::Contradiction(other, remedy)),
+        None => Ok(remedies.with(remedy)),
+    }
+}
+
+/// The interned combinations that are not in [`BEHAVIOURS`].
+static COMBINATIONS: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
+
+/// Returns the unique behaviour for a valid combination.
+fn intern(base: BaseVersion, remedies: Remedies) -> &'static Behaviour {
+    let is = |known: &&Behaviour| known.base == base && known.remedies == remedies;
+    if let Some(named) = BEHAVIOURS.iter().find(is) {
+        return named;
+    }
+    // The list is only pushed to, so a panic cannot have left it inconsistent.
+    let mut known = COMBINATIONS
+        .lock()
+        .unwrap_or_else(std::sync::PoisonError::into_inner);
+    if let Some(found) = known.iter().copied().find(is) {
+        return found;
+    }
+    let joined = |part: fn(Remedy) -> &'static str, between: &str| {
+        remedies.iter().map(part).collect::<Vec<_>>().join(between)
+    };
+    // The leak is bounded: there are a few thousand combinations, and each is created once.
+    let leak = |text: String| -> &'static str { Box::leak(text.into_boxed_str()) };
+    let version = base.name();
+    let rules = remedies
+        .iter()
+        .fold(base.behaviour(), |rules, remedy| rules.with(remedy));
+    let behaviour: &'static Behaviour = Box::leak(Box::new(Behaviour {
+        name: leak(format!("{version}+{}", joined(Remedy::name, "+"))),
+        aliases: &[],
+        summary: leak(format!("{version}; {}", joined(Remedy::summary, "; "))),
+        source: leak(format!(
+            "{}; {}",
+            rules.source,
+            joined(Remedy::source, "; ")
+        )),
+        ..rules
+    }));
+    known.push(behaviour);
+    behaviour
+}
+
+impl Behaviour {
+    /// Looks up a behaviour. These forms are accepted:
+    ///
+    /// - a name or alias in [`BEHAVIOURS`], or a release number such as `8.0.7`;
+    /// - one of those with remedies in any order: `8.0.1+target-holds+idempotent-promotion`;
+    /// - any of the above with a defect: `8.0.1 but pause-lifted-early`.
+    ///
+    /// All spellings of a combination return the same reference.
+    ///
+    /// # Errors
+    /// Returns the invalid part of the name and the reason.
+    pub fn find(name: &str) -> Result<&'static Behaviour, CombinationError> {
+        if let Some((valid, defect)) = name.split_once(Defect::BUT) {
+            let valid = Behaviour::find(valid)?;
+            let defect = Defect::named(defect)
+                .ok_or_else(|| CombinationError::UnknownDefect(defect.to_owned()))?;
+            return Ok(valid.broken_by(defect).unwrap_or(valid));
+        }
+        let is = |name: &str| {
+            let known = |b: &&Behaviour| b.name == name || b.aliases.contains(&name);
+            let known = BEHAVIOURS.iter().find(known);
+            known.or_else(|| Behaviour::of_release(name))
+        };
+        if let Some(known) = is(name).or_else(|| super::binaries::registered(name)) {
+            return Ok(known);
+        }
+        let mut parts = name.split('+');
+        let head = parts.next().unwrap_or_default();
+        let start = is(head).ok_or_else(|| CombinationError::Unknown(head.to_owned()))?;
+        let mut remedies = start.remedies;
+        for part in parts {
+            let remedy = Remedy::ALL.into_iter().find(|r| r.name() == part);
+            let remedy = remedy.ok_or_else(|| CombinationError::UnknownRemedy(part.to_owned()))?;
+            remedies = add_remedy(start.base, remedies, remedy)?;
+        }
+        Ok(intern(start.base, remedies))
+    }
+
+    /// Like [`find`](Self::find), but discards the error.
+    pub fn named(name: &str) -> Option<&'static Behaviour> {
+        Behaviour::find(name).ok()
+    }
+
+    /// Returns the remedies that can be added to this behaviour.
+    pub fn compatible_remedies(&self) -> Vec<Remedy> {
+        let fits = |remedy: &Remedy| add_remedy(self.base, self.remedies, *remedy).is_ok();
+        Remedy::ALL.into_iter().filter(fits).collect()
+    }
+}
+
+/// Looks up a behaviour by name, alias or combination.
+///
+/// # Errors
+/// Returns a message that names the invalid part and the valid alternatives.
+pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, String> {
+    Behaviour::find(name).map_err(|error| {
+        if name.contains('@') {
+            super::binaries::binaries_missing(name)
+        } else {
+            describe_error(name, &error)
+        }
+    })
+}
+
+/// Looks up a defect by name.
+///
+/// # Errors
+/// Returns a message with the nearest valid name.
+pub fn defect_named(name: &str) -> Result<Defect, String> {
+    Defect::named(name).ok_or_else(|| no_such_defect(name))
+}
+
+fn no_such_defect(name: &str) -> String {
+    let names = Defect::ALL.map(Defect::name);
+    no_such("defect", "defects", name, &names)
+}
+
+fn describe_error(name: &str, error: &CombinationError) -> String {
+    let whole = quoted(name);
+    let suggestion = suggest_remedies(name, error);
+    match error {
+        CombinationError::Unknown(part) => {
+            let names: Vec<&str> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
+            let problem = no_such("behaviour", "behaviours", part, &names);
+            if part == name {
+                problem
+            } else {
+                format!("behaviour {whole}: {problem} before the remedies")
+            }
+        }
+        CombinationError::UnknownRemedy(part) => {
+            let names: Vec<&str> = Remedy::ALL.into_iter().map(Remedy::name).collect();
+            let problem = no_such("remedy", "remedies", part, &names);
+            format!("behaviour {whole}: {problem}")
+        }
+        CombinationError::UnknownDefect(part) => {
+            format!("behaviour {whole}: {}", no_such_defect(part))
+        }
+        CombinationError::Twice(remedy) => {
+            let remedy = remedy.name();
+            format!(
+                "behaviour {whole} names \"{remedy}\" twice (or its name already includes it): {suggestion}"
+            )
+        }
+        CombinationError::Contradiction(one, other) => format!(
+            "behaviour {whole}: \"{}\" and \"{}\" both change {}: {suggestion}",
+            one.name(),
+            other.name(),
+            one.axis().description()
+        ),
+        CombinationError::InBase(remedy, base) => format!(
+            "behaviour {whole}: {} includes \"{}\": {suggestion}",
+            base.name(),
+            remedy.name()
+        ),
+        CombinationError::ContradictsBase(remedy, there, base) => format!(
+            "behaviour {whole}: \"{}\" and \"{}\", which {} includes, both change {}: {suggestion}",
+            remedy.name(),
+            there.name(),
+            base.name(),
+            remedy.axis().description()
+        ),
+        CombinationError::NeedsCapa(remedy, base) => format!(
+            "behaviour {whole}: \"{}\" changes redirects, but {} has no CLIENT CAPA redirect: \
+             {suggestion}",
+            remedy.name(),
+            base.name()
+        ),
+        CombinationError::NeedsRefusals(remedy, base) => format!(
+            "behaviour {whole}: \"{}\" needs vote refusals, which {} does not send \
+             (FAILOVER_AUTH_NACK, 9.2): {suggestion}",
+            remedy.name(),
+            base.name()
+        ),
+        CombinationError::NeedsMigrations(remedy, base) => format!(
+            "behaviour {whole}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
+             {suggestion}",
+            remedy.name(),
+            base.name()
+        ),
+    }
+}
+
+/// Lists the remedies that could replace the invalid one, given the part of the name before it.
+fn suggest_remedies(name: &str, error: &CombinationError) -> String {
+    let wrong = match error {
+        CombinationError::Unknown(_)
+        | CombinationError::UnknownRemedy(_)
+        | CombinationError::UnknownDefect(_) => return String::new(),
+        CombinationError::Twice(remedy)
+        | CombinationError::Contradiction(_, remedy)
+        | CombinationError::InBase(remedy, _)
+        | CombinationError::ContradictsBase(remedy, ..)
+        | CombinationError::NeedsCapa(remedy, _)
+        | CombinationError::NeedsRefusals(remedy, _)
+        | CombinationError::NeedsMigrations(remedy, _) => remedy.name(),
+    };
+    // The longest valid prefix ends just before the invalid remedy.
+    let ends = name.match_indices('+').map(|(end, _)| end);
+    let valid = ends
+        .filter_map(|end| Behaviour::find(&name[..end]).ok())
+        .next_back();
+    let Some(valid) = valid else {
+        return String::new();
+    };
+    let names: Vec<&str> = valid
+        .compatible_remedies()
+        .into_iter()
+        .map(Remedy::name)
+        .collect();
+    let hint = hint("remedies that can be added", wrong, &names);
+    format!("expected another remedy after \"{}\"{hint}", valid.name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_spellings_of_a_combination_are_one_behaviour() {
+        let one = Behaviour::find("8.0.1+idempotent-promotion+target-holds").expect("in order");
+        let other = Behaviour::find("8.0.0-rc2+target-holds+idempotent-promotion");
+        assert!(std::ptr::eq(one, other.expect("in order")));
+        assert_eq!(one.name, "8.0.1+target-holds+idempotent-promotion");
+        let combined = Behaviour::find("none+pause-first+state-check").expect("in order");
+        assert_eq!(combined.name, "combined");
+        let more = Behaviour::find("combined+target-holds").expect("in order");
+        assert_eq!(more.name, "8.0.0-rc1+state-check+pause-first+target-holds");
+        assert_eq!(Behaviour::find(more.name).ok(), Some(more));
+    }
+
+    #[test]
+    fn a_release_is_known_by_its_number() {
+        for (release, behaviour) in [
+            ("8.0.4", "8.0.1"),
+            ("8.0.7", "8.0.9"),
+            ("8.1.3", "8.1"),
+            ("9.0.4", "9.0"),
+            ("8.0.7+target-holds", "8.0.9+target-holds"),
+        ] {
+            let found = Behaviour::named(release).map(|found| found.name);
+            assert_eq!(found, Some(behaviour), "{release}");
+        }
+        for unknown in ["8.4.1", "8", "v=8.0.7", "unstable"] {
+            assert_eq!(Behaviour::named(unknown), None, "{unknown}");
+        }
+    }
+
+    #[test]
+    fn named_behaviours_are_what_their_aliases_spell() {
+        for behaviour in BEHAVIOURS {
+            let remedies: Vec<_> = behaviour.remedies.iter().map(Remedy::name).collect();
+            let mut spelled = behaviour.base.name().to_owned();
+            for remedy in remedies {
+                spelled = format!("{spelled}+{remedy}");
+            }
+            let found = Behaviour::find(&spelled).expect("in order");
+            assert!(std::ptr::eq(found, behaviour), "{spelled}");
+        }
+    }
+
+    #[test]
+    fn each_remedy_changes_a_rule_and_only_those_of_its_axis() {
+        for base in BaseVersion::ALL {
+            for remedy in base.behaviour().compatible_remedies() {
+                let with = base.behaviour().with(remedy);
+                let plain = base.behaviour();
+                let changed = [
+                    (
+                        RemedyAxis::WhileInProgress,
+                        with.while_in_progress != plain.while_in_progress,
+                    ),
+                    (RemedyAxis::Order, with.gates != plain.gates),
+                    (
+                        RemedyAxis::BlockedClients,
+                        with.blocked_clients != plain.blocked_clients,
+                    ),
+                    (
+                        RemedyAxis::FailoverTarget,
+                        with.failover_target != plain.failover_target,
+                    ),
+                    (RemedyAxis::Demotion, with.demotion != plain.demotion),
+                    (RemedyAxis::Promotion, with.promotion != plain.promotion),
+                    (
+                        RemedyAxis::RedirectEpoch,
+                        with.redirect_epoch != plain.redirect_epoch,
+                    ),
+                    (
+                        RemedyAxis::ClientGuard,
+                        with.client_guard != plain.client_guard,
+                    ),
+                    (
+                        RemedyAxis::LostElection,
+                        with.cluster.lost_election != plain.cluster.lost_election,
+                    ),
+                    (
+                        RemedyAxis::CountedRefusals,
+                        with.cluster.counted_refusals != plain.cluster.counted_refusals,
+                    ),
+                    (
+                        RemedyAxis::LateVotes,
+                        with.cluster.late_votes != plain.cluster.late_votes,
+                    ),
+                    (RemedyAxis::SlotNews, with.cluster.slots_told_at_once),
+                    (
+                        RemedyAxis::FailoverInMigration,
+                        with.cluster.failover_after_slots,
+                    ),
+                ];
+                for (axis, changed) in changed {
+                    assert_eq!(changed, axis == remedy.axis(), "{remedy:?} on {base:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn each_invalid_combination_has_its_own_error() {
+        use CombinationError::*;
+        let error = |name: &str| Behaviour::find(name).expect_err(name);
+        assert_eq!(error("8.2.1+merged"), Unknown("8.2.1".into()));
+        assert_eq!(error("8.0.1+"), UnknownRemedy(String::new()));
+        assert_eq!(error("8.0.1+hold"), UnknownRemedy("hold".into()));
+        assert_eq!(
+            error("8.0.1+target-holds+target-holds"),
+            Twice(Remedy::TargetHolds)
+        );
+        assert_eq!(
+            error("none+state-check+merged"),
+            Contradiction(Remedy::StateCheck, Remedy::Merged)
+        );
+        assert_eq!(
+            error("unblock-at-completion+redirect-at-completion"),
+            Contradiction(Remedy::UnblockAtCompletion, Remedy::RedirectAtCompletion)
+        );
+        assert_eq!(
+            error("8.0.1+merged"),
+            InBase(Remedy::Merged, BaseVersion::V8_0_1)
+        );
+        assert_eq!(
+            error("8.0.1+state-check"),
+            ContradictsBase(Remedy::StateCheck, Remedy::Merged, BaseVersion::V8_0_1)
+        );
+        assert_eq!(
+            error("9.0+redirect-at-completion"),
+            InBase(Remedy::RedirectAtCompletion, BaseVersion::V9_0)
+        );
+        assert_eq!(
+            error("9.1.2+unblock-at-completion"),
+            ContradictsBase(
+                Remedy::UnblockAtCompletion,
+                Remedy::RedirectAtCompletion,
+                BaseVersion::V9_1
+            )
+        );
+        assert!(Behaviour::find("8.1.8+redirect-at-completion").is_ok());
+        assert!(Behaviour::find("9.1+target-holds+demote-when-connected").is_ok());
+        assert_eq!(
+            error("7.2.7+target-holds"),
+            NeedsCapa(Remedy::TargetHolds, BaseVersion::V7_2_7)
+        );
+        assert!(Behaviour::find("7.2.7+pause-first+idempotent-promotion").is_ok());
+        assert_eq!(
+            error("9.1+curable-refusals"),
+            NeedsRefusals(Remedy::CurableRefusals, BaseVersion::V9_1)
+        );
+        assert!(Behaviour::find("9.2+curable-refusals+answers-by-voter").is_ok());
+        assert!(Behaviour::find("8.0.9+no-late-votes").is_ok());
+        assert_eq!(error("8.0.1 but late"), UnknownDefect("late".into()));
+        assert_eq!(error("8.0.x but second-vote"), Unknown("8.0.x".into()));
+        assert_eq!(
+            error("8.1+slots-told-at-once"),
+            NeedsMigrations(Remedy::SlotsToldAtOnce, BaseVersion::V8_1)
+        );
+        assert!(Behaviour::find("9.0+slots-told-at-once+failover-after-slots").is_ok());
+    }
+
+    #[test]
+    fn each_mistake_says_what_is_valid_instead() {
+        for (name, parts) in [
+            ("8.0.1b", &["no behaviour \"8.0.1b\"", "\"8.0.1\""][..]),
+            ("8.0.1c+target-holds", &["before the remedies", "\"8.0.1\""]),
+            (
+                "8.0.1+target-hold",
+                &["no remedy \"target-hold\"", "nearest: \"target-holds\""],
+            ),
+            ("8.0.1+", &["no remedy \"\"", "\"bounce-guard\""]),
+            (
+                "8.0.1 but pause-lifted-earlier",
+                &["no defect", "nearest: \"pause-lifted-early\""],
+            ),
+            (
+                "8.0.1+target-holds+target-holds",
+                &["names \"target-holds\" twice", "\"idempotent-promotion\""],
+            ),
+            (
+                "none+state-check+merged",
+                &[
+                    "\"state-check\" and \"merged\" both change what the redirect",
+                    "\"pause-first\"",
+                ],
+            ),
+            (
+                "8.0.1+unblock-at-completion+redirect-at-completion",
+                &[
+                    "clients in a blocking command",
+                    "after \"unblock-at-completion\"",
+                ],
+            ),
+            (
+                "8.0.1+merged",
+                &["8.0.1 includes \"merged\"", "\"target-holds\""],
+            ),
+            ("8.0.1+state-check", &["\"merged\", which 8.0.1 includes"]),
+            (
+                "7.2.7+epoch-redirect",
+                &[
+                    "7.2.7 has no CLIENT CAPA redirect",
+                    "\"idempotent-promotion\"",
+                ],
+            ),
+            (
+                "9.1+curable-refusals",
+                &["which 9.1 does not send", "\"no-late-votes\""],
+            ),
+            (
+                "8.1+slots-told-at-once",
+                &["MIGRATESLOTS, which 8.1 does not have", "\"no-late-votes\""],
+            ),
+        ] {
+            let error = behaviour_named(name).expect_err(name);
+            for part in parts {
+                assert!(error.contains(part), "{name}: {error}");
+            }
+        }
+        let contradiction = behaviour_named("none+state-check+merged").expect_err("two");
+        let valid = contradiction.split("can be added").nth(1).expect("a list");
+        assert!(!valid.contains("\"merged\""), "{contradiction}");
+    }
+}

@@ -1,0 +1,420 @@
+//! Injected bugs for mutation testing. Each defect breaks one rule of a version.
+//!
+//! The comparison with recordings of real servers must detect every defect, and a scenario that
+//! detects none of them cannot fail. A defect changes the behaviour's data if the rule is data.
+//! Otherwise the code of the rule tests [`Behaviour::defect`].
+
+use std::sync::{Mutex, PoisonError};
+
+use strum::{EnumCount, EnumMessage, IntoStaticStr, VariantArray};
+
+use crate::valkey::{
+    Behaviour, BlockedClients, Demotion, Gate, Promotion, RedirectInMulti, WhileInProgress,
+};
+
+/// An injected bug. Each variant's one-line doc comment is shown to users, and its `message` names
+/// the Valkey function that implements the rule.
+#[derive(
+    Copy,
+    Clone,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    EnumCount,
+    EnumMessage,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[repr(u8)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Defect {
+    // Refusing, redirecting and postponing commands.
+    /// The pause is checked before the redirect.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    PauseBeforeRedirect,
+    /// Whether a replica may write is checked before the redirect.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    ReadOnlyBeforeRedirect,
+    /// A replica never redirects.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942")]
+    RedirectMissing,
+    /// A replica executes writes.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    ReplicaWrites,
+    /// No pause holds a command.
+    #[strum(message = "processCommand, 8.0.1 server.c:4134")]
+    PauseIgnored,
+    /// A node that is still loading its data answers.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    LoadingIgnored,
+    /// A replica without its primary answers, though `replica-serve-stale-data` is off.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    StaleDataServed,
+    /// A primary takes writes with fewer replicas than `min-replicas-to-write`.
+    #[strum(message = "checkGoodReplicasStatus, 8.0.1 replication.c")]
+    MinReplicasIgnored,
+    /// In a hand-over, the old primary redirects.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 871)")]
+    HandOverRedirects,
+    /// In a hand-over, the old primary serves what it would redirect.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 871)")]
+    HandOverServes,
+    /// A redirect names the node that gives it.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942")]
+    RedirectsToItself,
+    /// A replica redirects the reads of clients that said `READONLY`, too.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942; getNodeByQuery, cluster.c:978")]
+    ReadersRedirected,
+
+    // Transactions.
+    /// A redirect leaves a transaction alone.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 895)")]
+    RedirectSparesTransaction,
+    /// `EXEC` runs a transaction although one of its commands was refused.
+    #[strum(message = "execCommand, 8.0.1 multi.c")]
+    IncompleteTransactionRuns,
+
+    // Clients in a blocking command.
+    /// Blocked clients are disconnected when the failover succeeds instead of when it starts.
+    #[strum(message = "replicationSetPrimary, 8.0.1 replication.c:3754")]
+    ThrownOutLate,
+    /// Blocked clients are disconnected when the failover begins, and not redirected at its end.
+    #[strum(message = "disconnectOrRedirectAllBlockedClients, 9.0 blocked.c (PR 2329)")]
+    ThrownOutEarly,
+    /// Blocked clients stay with a node that becomes a replica.
+    #[strum(message = "disconnectAllBlockedClients, 8.0.1 blocked.c:279")]
+    BlockedForgotten,
+    /// `WAIT` returns at once.
+    #[strum(message = "waitCommand, 8.0.1 replication.c:4314")]
+    WaitReturnsAtOnce,
+
+    // Pauses.
+    /// The failover's pause ends when the node demotes itself, and not with the failover.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    PauseLiftedEarly,
+    /// The failover's pause never ends.
+    #[strum(message = "clearFailoverState, 8.0.1 replication.c:4772")]
+    PauseNeverLifted,
+    /// Commands postponed by a failover never run.
+    #[strum(message = "unblockPostponedClients, 8.0.1 networking.c:4508")]
+    PostponedForgotten,
+    /// A failover and `CLIENT PAUSE` share one pause.
+    #[strum(message = "pauseActions, 8.0.1 networking.c:4549 (PR 9872)")]
+    OnePauseForAll,
+
+    // Failovers.
+    /// The old primary hands over before the target has caught up.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    OffsetUnchecked,
+    /// `FAILOVER TO` hands over to the first replica, whichever is named.
+    #[strum(message = "failoverCommand, 8.0.1 replication.c:4825")]
+    TargetIgnored,
+    /// `FORCE` has no effect: the failover is given up after `TIMEOUT`.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    ForceIgnored,
+    /// `TIMEOUT` ends a hand-over, too.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    TimeoutInProgress,
+    /// `FAILOVER ABORT` says OK and does nothing.
+    #[strum(message = "abortFailover, 8.0.1 replication.c:4783")]
+    AbortIgnored,
+    /// A hand-over that fails leaves the old primary a replica.
+    #[strum(message = "abortFailover, 8.0.1 replication.c:4783")]
+    DemotedForGood,
+    /// The old primary demotes itself only when it has reached the target.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    DemotedLate,
+    /// A hand-over whose connection fails is given up at once.
+    #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3333")]
+    NothingRetried,
+    /// An old primary retries an unanswered hand-over.
+    #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3564")]
+    AskedAgain,
+    /// The target promotes itself before `PSYNC … FAILOVER` asks for it.
+    #[strum(message = "syncCommand, 8.0.1 replication.c:1034")]
+    PromotedBeforeAsked,
+    /// The target accepts `PSYNC … FAILOVER` and stays a replica.
+    #[strum(message = "syncCommand, 8.0.1 replication.c:1034")]
+    NeverPromoted,
+    /// The reply to `PSYNC … FAILOVER` is lost.
+    #[strum(message = "syncCommand, 8.0.1 replication.c:1034")]
+    PromotionUnanswered,
+
+    // Replication.
+    /// The handshake leaves out the version.
+    #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3333")]
+    VersionUnsaid,
+    /// A promoted node keeps its replication id.
+    #[strum(message = "shiftReplicationId, 8.0.1 replication.c:1836")]
+    ReplidKept,
+    /// A promoted node forgets the replication id that it had.
+    #[strum(message = "shiftReplicationId, 8.0.1 replication.c:1836")]
+    SecondReplidForgotten,
+    /// A replica with writes that the new primary lacks gets a partial resync.
+    #[strum(message = "primaryTryPartialResynchronization, 8.0.1 replication.c:830")]
+    DivergenceAccepted,
+    /// A replica whose link breaks always needs a full resync.
+    #[strum(message = "replicationCachePrimary, 8.0.1 replication.c")]
+    PlaceForgotten,
+    /// A node that gets a primary disconnects its replicas and forgets its replication ID.
+    #[strum(message = "replicationSetPrimary, 8.0.1 replication.c:3754 (PR 9323)")]
+    HistoryDropped,
+    /// Writes are acknowledged and not replicated.
+    #[strum(message = "replicationFeedReplicas, 8.0.1 replication.c:525")]
+    WritesNotReplicated,
+    /// A replica applies each write twice.
+    #[strum(message = "processInputBuffer, 8.0.1 networking.c")]
+    WritesReplicatedTwice,
+    /// A replica loses the writes that come while it is paused.
+    #[strum(message = "unblockPostponedClients, 8.0.1 networking.c:4508")]
+    PausedStreamLost,
+    /// A replica acknowledges whatever it gets at once, and not once a second.
+    #[strum(message = "replicationCron, 8.0.1 replication.c:4496")]
+    AcknowledgedAtOnce,
+
+    // Shutdown and restart.
+    /// `SHUTDOWN` waits for no replica.
+    #[strum(message = "prepareForShutdown, 8.0.1 server.c (PR 9872)")]
+    ShutdownHurries,
+    /// A restarted primary forgets the replication ID of its data.
+    #[strum(message = "loadDataFromDisk, 8.0.1 server.c (PR 8015)")]
+    HistoryNotLoaded,
+    /// `CONFIG REWRITE` does not save whose replica the node is.
+    #[strum(message = "rewriteConfigReplicaOfOption, 8.0.1 config.c")]
+    RoleNotSaved,
+
+    // Clusters.
+    /// A primary votes for several replicas in one epoch.
+    #[strum(message = "clusterSendFailoverAuthIfNeeded, 8.0.1 cluster_legacy.c:4286")]
+    SecondVote,
+    /// A primary votes in an election of an epoch that is over.
+    #[strum(message = "clusterSendFailoverAuthIfNeeded, 8.0.1 cluster_legacy.c:4286")]
+    OldEpochVoted,
+    /// One vote wins an election.
+    #[strum(message = "clusterHandleReplicaFailover, 8.0.1 cluster_legacy.c:4511")]
+    OneVoteWins,
+    /// All replicas of a failed primary stand for election at once.
+    #[strum(message = "clusterGetReplicaRank, 8.0.1 cluster_legacy.c:4391")]
+    RankIgnored,
+    /// A node that cannot reach another marks it failed without a majority.
+    #[strum(message = "markNodeAsFailingIfNeeded, 8.0.1 cluster_legacy.c")]
+    FailedByOne,
+    /// A node gives its slots to whoever claims them, under whatever epoch.
+    #[strum(message = "clusterUpdateSlotsConfigWith, 8.0.1 cluster_legacy.c:2443")]
+    OlderClaimWins,
+    /// Two primaries with the same epoch both keep it.
+    #[strum(message = "clusterHandleConfigEpochCollision, 8.0.1 cluster_legacy.c")]
+    EpochShared,
+    /// A replica continues an election whose epoch another node has taken.
+    #[strum(message = "clusterProcessPacket, 8.0.9 cluster_legacy.c (PR 1339)")]
+    TakenEpochIgnored,
+    /// Slots lose their owner when it says that it is a replica now.
+    #[strum(message = "clusterProcessPacket, 8.0.1 cluster_legacy.c:3069")]
+    SlotsFallWithRole,
+    /// `CLUSTER FAILOVER` does not wait for the replica to catch up.
+    #[strum(message = "clusterHandleManualFailover, 8.0.1 cluster_legacy.c")]
+    ManualOffsetUnchecked,
+    /// `MOVED` names the node that had the slot at first.
+    #[strum(message = "clusterRedirectClient, 8.0.1 cluster.c")]
+    MovedToFirstOwner,
+    /// A node that is migrating a slot does not answer `ASK` for missing keys.
+    #[strum(message = "getNodeByQuery, 8.0.1 cluster.c:978")]
+    AskUnsaid,
+    /// A node serves commands although it considers the cluster down.
+    #[strum(message = "getNodeByQuery, 8.0.1 cluster.c:978")]
+    DownClusterServes,
+}
+
+impl Defect {
+    /// Every defect, grouped by topic.
+    pub const ALL: [Defect; Defect::COUNT] = *Defect::VARIANTS.first_chunk().unwrap();
+
+    /// The separator between a behaviour's name and its defect's name.
+    pub const BUT: &str = " but ";
+
+    /// Looks up a defect by name.
+    pub fn named(name: &str) -> Option<Defect> {
+        let mut all = Defect::ALL.into_iter();
+        all.find(|defect| defect.name() == name)
+    }
+
+    /// Returns the name, such as `pause-lifted-early`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Returns a one-sentence description.
+    pub fn description(self) -> &'static str {
+        self.get_documentation().unwrap_or_default()
+    }
+
+    /// Returns the Valkey function that implements the rule, with its version and location.
+    pub fn source(self) -> &'static str {
+        self.get_message().unwrap_or_default()
+    }
+
+    fn apply(self, to: &mut Behaviour) {
+        match self {
+            Defect::PauseBeforeRedirect => {
+                move_gate(to, Gate::ClientPause, Gate::StandaloneRedirect)
+            }
+            Defect::ReadOnlyBeforeRedirect => {
+                move_gate(to, Gate::ReadOnlyReplica, Gate::StandaloneRedirect);
+            }
+            Defect::RedirectMissing => remove_gate(to, Gate::StandaloneRedirect),
+            Defect::ReplicaWrites => remove_gate(to, Gate::ReadOnlyReplica),
+            Defect::PauseIgnored => remove_gate(to, Gate::ClientPause),
+            Defect::LoadingIgnored => remove_gate(to, Gate::Loading),
+            Defect::StaleDataServed => remove_gate(to, Gate::StaleData),
+            Defect::MinReplicasIgnored => remove_gate(to, Gate::MinReplicas),
+            Defect::HandOverRedirects => to.while_in_progress = WhileInProgress::Redirect,
+            Defect::HandOverServes => to.while_in_progress = WhileInProgress::FallThrough,
+            Defect::RedirectSparesTransaction => {
+                to.redirect_in_multi = RedirectInMulti::LeaveUntouched;
+            }
+            Defect::ThrownOutLate => to.blocked_clients = BlockedClients::UnblockAtCompletion,
+            Defect::ThrownOutEarly => to.blocked_clients = BlockedClients::UnblockAtDemotion,
+            Defect::OnePauseForAll => to.redis.pauses_are_apart = false,
+            Defect::DemotedLate => to.demotion = Demotion::WhenConnected,
+            Defect::AskedAgain => to.promotion = Promotion::Idempotent,
+            Defect::VersionUnsaid => to.replconf_version = false,
+            Defect::HistoryDropped => to.redis.history_is_kept = false,
+            Defect::HistoryNotLoaded => to.redis.history_is_loaded = false,
+            Defect::ShutdownHurries => to.redis.shutdown_waits = false,
+            Defect::TakenEpochIgnored => to.cluster.reset_by_foreign_epoch = false,
+            Defect::SlotsFallWithRole => to.cluster.slots_outlive_role = false,
+            Defect::RedirectsToItself
+            | Defect::ReadersRedirected
+            | Defect::IncompleteTransactionRuns
+            | Defect::BlockedForgotten
+            | Defect::WaitReturnsAtOnce
+            | Defect::PauseLiftedEarly
+            | Defect::PauseNeverLifted
+            | Defect::PostponedForgotten
+            | Defect::OffsetUnchecked
+            | Defect::TargetIgnored
+            | Defect::ForceIgnored
+            | Defect::TimeoutInProgress
+            | Defect::AbortIgnored
+            | Defect::DemotedForGood
+            | Defect::NothingRetried
+            | Defect::PromotedBeforeAsked
+            | Defect::NeverPromoted
+            | Defect::PromotionUnanswered
+            | Defect::ReplidKept
+            | Defect::SecondReplidForgotten
+            | Defect::DivergenceAccepted
+            | Defect::PlaceForgotten
+            | Defect::WritesNotReplicated
+            | Defect::WritesReplicatedTwice
+            | Defect::PausedStreamLost
+            | Defect::AcknowledgedAtOnce
+            | Defect::RoleNotSaved
+            | Defect::SecondVote
+            | Defect::OldEpochVoted
+            | Defect::OneVoteWins
+            | Defect::RankIgnored
+            | Defect::FailedByOne
+            | Defect::OlderClaimWins
+            | Defect::EpochShared
+            | Defect::ManualOffsetUnchecked
+            | Defect::MovedToFirstOwner
+            | Defect::AskUnsaid
+            | Defect::DownClusterServes => to.defect = Some(self),
+        }
+    }
+}
+
+/// Moves `gate` in front of `before`, if the behaviour has both.
+fn move_gate(of: &mut Behaviour, gate: Gate, before: Gate) {
+    let mut order: Vec<Gate> = of.gates.iter().copied().filter(|g| *g != gate).collect();
+    let place = order.iter().position(|other| *other == before);
+    if let Some(place) = place.filter(|_| order.len() < of.gates.len()) {
+        order.insert(place, gate);
+        of.gates = order.leak();
+    }
+}
+
+fn remove_gate(of: &mut Behaviour, gate: Gate) {
+    let others = of.gates.iter().copied().filter(|other| *other != gate);
+    of.gates = others.collect::<Vec<_>>().leak();
+}
+
+/// The interned behaviours with a defect. There are few, so they are leaked.
+static BROKEN: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
+
+impl Behaviour {
+    /// Returns this behaviour with `defect`, under a name such as `8.0.1 but pause-lifted-early`.
+    /// Returns `None` if the defect changes nothing. Equal arguments return the same reference.
+    pub fn broken_by(&self, defect: Defect) -> Option<&'static Behaviour> {
+        let name = [self.name, Defect::BUT, defect.name()].concat();
+        // The list is only pushed to, so a panic cannot have left it inconsistent.
+        let mut known = BROKEN.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(found) = known.iter().copied().find(|known| known.name == name) {
+            return Some(found);
+        }
+        let mut broken = Behaviour { ..*self };
+        defect.apply(&mut broken);
+        if broken == *self {
+            return None;
+        }
+        broken.name = name.leak();
+        broken.aliases = &[];
+        broken.summary = defect.description();
+        broken.source = defect.source();
+        known.push(Box::leak(Box::new(broken)));
+        known.last().copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_defect_has_a_description_and_a_source() {
+        for defect in Defect::ALL {
+            let (what, source) = (defect.description(), defect.source());
+            assert!(
+                what.ends_with('.') && !what.contains('\n'),
+                "{defect:?}: {what}"
+            );
+            assert!(source.contains(".c"), "{defect:?}: {source}");
+            assert_eq!(Defect::named(defect.name()), Some(defect));
+        }
+    }
+
+    fn behaviour(name: &str) -> &'static Behaviour {
+        Behaviour::named(name).expect("a behaviour")
+    }
+
+    #[test]
+    fn a_broken_behaviour_is_named_and_interned() {
+        let sound = behaviour("8.0.1");
+        let broken = |defect| sound.broken_by(defect).expect("8.0.1 is not like that");
+        let one = broken(Defect::PauseLiftedEarly);
+        assert_eq!(one.name, "8.0.1 but pause-lifted-early");
+        assert!(std::ptr::eq(one, broken(Defect::PauseLiftedEarly)));
+        assert_ne!(one, broken(Defect::PauseIgnored));
+        assert_eq!(Behaviour::named(one.name), Some(one));
+    }
+
+    #[test]
+    fn a_defect_that_changes_nothing_is_rejected() {
+        for (version, defect) in [
+            ("8.0.1", Defect::ThrownOutEarly),
+            ("8.0.0-rc1", Defect::HandOverRedirects),
+            ("pause-first", Defect::PauseBeforeRedirect),
+            ("7.2.7", Defect::RedirectMissing),
+            ("7.2.7", Defect::PauseBeforeRedirect),
+        ] {
+            assert_eq!(
+                behaviour(version).broken_by(defect),
+                None,
+                "{version} {defect:?}"
+            );
+        }
+    }
+}

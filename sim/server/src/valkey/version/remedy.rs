@@ -1,0 +1,445 @@
+//! Remedies: proposed fixes for redirect loops and other failover problems.
+//!
+//! Each remedy changes one rule in a [`Behaviour`](super::Behaviour). `reports/remedies.md`
+//! measures their effects.
+
+use strum::{EnumCount, IntoStaticStr, VariantArray};
+
+/// A change to one rule of a version. A combination's name lists remedies in this order.
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray, IntoStaticStr,
+)]
+#[repr(u8)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Remedy {
+    /// While the node's failover is in progress, the redirect gate passes commands on to the later
+    /// gates (proposed in issue 821).
+    ///
+    /// This cures the bounce. Writes then fail at `ReadOnlyReplica`, which precedes the pause.
+    StateCheck,
+    /// The pause is checked before the redirect (proposed in issue 821).
+    ///
+    /// Writes wait, with or without the redirect capability. A failover pauses only writes, so
+    /// reads still bounce.
+    PauseFirst,
+    /// While the node's failover is in progress, the redirect gate postpones commands (PR 871,
+    /// merged into 8.0.0-rc2).
+    Merged,
+    /// Blocked clients are disconnected when the failover has succeeded
+    /// ([`BlockedClients::UnblockAtCompletion`](super::BlockedClients::UnblockAtCompletion)).
+    UnblockAtCompletion,
+    /// Blocked clients are redirected when the failover has succeeded
+    /// ([`BlockedClients::RedirectAtCompletion`](super::BlockedClients::RedirectAtCompletion)).
+    RedirectAtCompletion,
+    /// The old primary announces the failover in the replication stream. The target then postpones
+    /// the commands that it would redirect, until it is promoted, the failover is cancelled, or it
+    /// loses the old primary (discussed in issue 821: hold on both sides).
+    ///
+    /// PR 871 holds commands on the old primary only. A client that arrives at the target meanwhile
+    /// is redirected to the old primary, held there, and redirected back.
+    TargetHolds,
+    /// The old primary connects to the target and completes the handshake while it is still a
+    /// paused primary. It demotes itself just before `PSYNC … FAILOVER` (discussed in issue 821). A
+    /// cluster's manual failover likewise keeps the paused primary until the new one exists.
+    ///
+    /// The two nodes are then replicas of each other for one round trip, rather than for the
+    /// unbounded time that connecting takes.
+    DemoteWhenConnected,
+    /// A node that `PSYNC … FAILOVER` has promoted accepts the same request again. An old primary
+    /// that gets no reply retries, rather than treating silence as a refusal. The author of redis
+    /// PR 8315 notes that a lost reply leaves two primaries.
+    IdempotentPromotion,
+    /// `PSYNC … FAILOVER` promotes a node only while its link to the primary is up.
+    ///
+    /// `syncCommand` checks only the replication ID. With this remedy it refuses a request that
+    /// arrives after its sender has died, or at a restarted process that holds an older snapshot
+    /// under the same ID.
+    CheckedPromotion,
+    /// A redirect carries the number of primary changes that the node knows of, and a client
+    /// ignores redirects older than one it has seen (discussed in issue 821). Kafka's KIP-951,
+    /// CockroachDB's lease sequence and MongoDB's election ID order such replies in the same way.
+    EpochRedirect,
+    /// Clients back off, with jitter, before they follow a redirect to a node that has already
+    /// redirected the command, as TiKV's client does. Servers do not change.
+    BounceGuard,
+    /// A replica tracks which voters have replied. It abandons its election when the votes that it
+    /// has and can still get are not a majority (PR 4655, for issue 4626).
+    ///
+    /// 9.2 subtracts the failed voters and the refusals. That counts a voter twice if it refused
+    /// and failed, and discounts a vote whose voter failed afterwards, so 9.2 abandons elections
+    /// that it could win.
+    AnswersByVoter,
+    /// A refusal counts against an election only if the next epoch removes its reason: the voter
+    /// has already voted, the epoch is old, or the slots have a newer owner, which the voter has
+    /// just reported (PR 4700).
+    ///
+    /// 9.2 counts all refusals and retries at once. A voter that has just started, or that
+    /// considers the requester's primary alive, then refuses again immediately.
+    CurableRefusals,
+    /// A vote counts only while a vote request is outstanding (a review of PR 4655).
+    ///
+    /// A replica that abandons an election keeps its epoch until it sends the next request. A vote
+    /// that arrives in between was cast in the old epoch but counts in the new one, in which the
+    /// voter may also vote for another replica.
+    NoLateVotes,
+    /// The target of a slot migration broadcasts its new slots in the turn in which it takes them.
+    ///
+    /// 9.0 defers this to the next `clusterBeforeSleep`, and nothing wakes the node for it. For up
+    /// to 100 ms no other node knows, and one of them may take the same epoch (issue 2724).
+    SlotsToldAtOnce,
+    /// A primary that has granted slots to a migration's target starts a manual failover only when
+    /// it knows whether the target took them (after issue 2724).
+    FailoverAfterSlots,
+    /// A node that joins another shard stands for election only after it has synced that shard's
+    /// data (redis PR 15680).
+    ///
+    /// Until then it holds its old shard's data. Every version measures their age from when the
+    /// node left its old primary, and so considers them recent.
+    StandsWhenSynced,
+}
+
+/// The rule that a remedy changes. A behaviour has at most one remedy on each axis.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum RemedyAxis {
+    /// The handling of redirects while the node's failover is in progress.
+    WhileInProgress,
+    /// The order of the gates.
+    Order,
+    /// The handling of clients in a blocking command.
+    BlockedClients,
+    /// The handling of redirects at the target.
+    FailoverTarget,
+    /// The point at which the old primary demotes itself.
+    Demotion,
+    /// The handling of repeated promotions.
+    Promotion,
+    /// The precondition of a promotion.
+    PromotionCheck,
+    /// The contents of a redirect.
+    RedirectEpoch,
+    /// The clients' defence against redirect loops.
+    ClientGuard,
+    /// The test for abandoning an election.
+    LostElection,
+    /// The refusals that count against an election.
+    CountedRefusals,
+    /// The handling of late votes.
+    LateVotes,
+    /// The announcement of a completed slot migration.
+    SlotNews,
+    /// Manual failovers at the end of a slot migration.
+    FailoverInMigration,
+    /// The eligibility of a replica that has joined another shard.
+    JoiningReplica,
+}
+
+impl RemedyAxis {
+    /// Returns a noun phrase that completes "both change …".
+    pub const fn description(self) -> &'static str {
+        match self {
+            RemedyAxis::WhileInProgress => "what the redirect does while a failover is in progress",
+            RemedyAxis::Order => "the order of the gates",
+            RemedyAxis::BlockedClients => "what happens to clients in a blocking command",
+            RemedyAxis::FailoverTarget => "what the target of a failover does with clients",
+            RemedyAxis::Demotion => "when the old primary demotes itself",
+            RemedyAxis::Promotion => "how a repeated promotion is answered",
+            RemedyAxis::PromotionCheck => "what a promotion depends on",
+            RemedyAxis::RedirectEpoch => "what a redirect contains",
+            RemedyAxis::ClientGuard => "what clients do about redirects that lead back",
+            RemedyAxis::LostElection => "when refusals end an election",
+            RemedyAxis::CountedRefusals => "which refusals count",
+            RemedyAxis::LateVotes => "whether late votes count",
+            RemedyAxis::SlotNews => "when a slot migration is announced",
+            RemedyAxis::FailoverInMigration => "manual failovers at the end of a slot migration",
+            RemedyAxis::JoiningReplica => "a replica that has joined another shard",
+        }
+    }
+}
+
+impl Remedy {
+    /// Every remedy.
+    pub const ALL: [Remedy; Remedy::COUNT] = *Remedy::VARIANTS.first_chunk().unwrap();
+
+    /// Returns the name used in combinations, such as `target-holds`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Returns the rule that the remedy changes.
+    pub const fn axis(self) -> RemedyAxis {
+        match self {
+            Remedy::StateCheck | Remedy::Merged => RemedyAxis::WhileInProgress,
+            Remedy::PauseFirst => RemedyAxis::Order,
+            Remedy::UnblockAtCompletion | Remedy::RedirectAtCompletion => {
+                RemedyAxis::BlockedClients
+            }
+            Remedy::TargetHolds => RemedyAxis::FailoverTarget,
+            Remedy::DemoteWhenConnected => RemedyAxis::Demotion,
+            Remedy::IdempotentPromotion => RemedyAxis::Promotion,
+            Remedy::CheckedPromotion => RemedyAxis::PromotionCheck,
+            Remedy::EpochRedirect => RemedyAxis::RedirectEpoch,
+            Remedy::BounceGuard => RemedyAxis::ClientGuard,
+            Remedy::AnswersByVoter => RemedyAxis::LostElection,
+            Remedy::CurableRefusals => RemedyAxis::CountedRefusals,
+            Remedy::NoLateVotes => RemedyAxis::LateVotes,
+            Remedy::SlotsToldAtOnce => RemedyAxis::SlotNews,
+            Remedy::FailoverAfterSlots => RemedyAxis::FailoverInMigration,
+            Remedy::StandsWhenSynced => RemedyAxis::JoiningReplica,
+        }
+    }
+
+    /// Returns whether the remedy needs `CLIENT CAPA redirect`.
+    pub(crate) const fn needs_capa(self) -> bool {
+        match self {
+            Remedy::StateCheck
+            | Remedy::Merged
+            | Remedy::RedirectAtCompletion
+            | Remedy::TargetHolds
+            | Remedy::EpochRedirect
+            | Remedy::BounceGuard => true,
+            Remedy::PauseFirst
+            | Remedy::UnblockAtCompletion
+            | Remedy::DemoteWhenConnected
+            | Remedy::IdempotentPromotion
+            | Remedy::CheckedPromotion
+            | Remedy::AnswersByVoter
+            | Remedy::CurableRefusals
+            | Remedy::NoLateVotes
+            | Remedy::SlotsToldAtOnce
+            | Remedy::FailoverAfterSlots
+            | Remedy::StandsWhenSynced => false,
+        }
+    }
+
+    /// Returns whether the remedy needs `FAILOVER_AUTH_NACK` (9.2).
+    pub(crate) const fn needs_refusals(self) -> bool {
+        matches!(self, Remedy::AnswersByVoter | Remedy::CurableRefusals)
+    }
+
+    /// Returns whether the remedy needs `CLUSTER MIGRATESLOTS` (9.0).
+    pub(crate) const fn needs_migrations(self) -> bool {
+        matches!(self, Remedy::SlotsToldAtOnce | Remedy::FailoverAfterSlots)
+    }
+
+    /// Returns a one-line description.
+    pub const fn summary(self) -> &'static str {
+        match self {
+            Remedy::StateCheck => "no redirect while the node's failover is in progress",
+            Remedy::PauseFirst => "the pause is checked before the redirect",
+            Remedy::Merged => {
+                "commands that would be redirected wait while the node's failover is in progress"
+            }
+            Remedy::UnblockAtCompletion => {
+                "blocked clients are unblocked with an error when the failover has succeeded"
+            }
+            Remedy::RedirectAtCompletion => {
+                "blocked clients are redirected when the failover has succeeded"
+            }
+            Remedy::TargetHolds => {
+                "the target learns of the failover early and postpones what it would redirect"
+            }
+            Remedy::DemoteWhenConnected => {
+                "the old primary demotes itself when the hand-over connection is ready for PSYNC"
+            }
+            Remedy::IdempotentPromotion => {
+                "a repeated PSYNC FAILOVER succeeds, and silence makes the old primary retry"
+            }
+            Remedy::CheckedPromotion => {
+                "PSYNC FAILOVER promotes a node only while its link to its primary is up"
+            }
+            Remedy::EpochRedirect => {
+                "a redirect carries an epoch, and clients ignore one with an older epoch than \
+                 they know"
+            }
+            Remedy::BounceGuard => {
+                "clients wait before they follow a redirect back to a node that already \
+                 redirected them"
+            }
+            Remedy::AnswersByVoter => {
+                "a replica abandons an election only when its votes and the remaining voters \
+                 cannot form a majority"
+            }
+            Remedy::CurableRefusals => {
+                "refusals count against an election only if the next epoch can change them"
+            }
+            Remedy::NoLateVotes => "votes for an abandoned election are discarded",
+            Remedy::SlotsToldAtOnce => {
+                "the target of a slot migration broadcasts its new slots at once"
+            }
+            Remedy::FailoverAfterSlots => {
+                "a manual failover waits until the primary knows the new owner of the slots that \
+                 it exported"
+            }
+            Remedy::StandsWhenSynced => {
+                "a replica that has joined another shard can be elected only after it has synced"
+            }
+        }
+    }
+
+    /// Describes the problem that the remedy cures.
+    pub const fn cures(self) -> &'static str {
+        match self {
+            Remedy::StateCheck => "the bounce in a slow hand-over",
+            Remedy::PauseFirst => {
+                "bounces of writes, and READONLY for clients without the capability"
+            }
+            Remedy::Merged => "the bounce in a slow hand-over",
+            Remedy::UnblockAtCompletion => {
+                "needless UNBLOCKED errors: an abort does not affect clients"
+            }
+            Remedy::RedirectAtCompletion => {
+                "UNBLOCKED and the lost connection, for clients with the capability"
+            }
+            Remedy::TargetHolds => "the two redirects of clients that arrive at the target",
+            Remedy::DemoteWhenConnected => {
+                "two replicas while the target cannot be reached: reads are served, plain writes wait, TIMEOUT applies"
+            }
+            Remedy::IdempotentPromotion => {
+                "two primaries after a lost or late reply to PSYNC FAILOVER"
+            }
+            Remedy::CheckedPromotion => {
+                "promotions requested by a dead primary, and promotions of a node that has restarted with an old snapshot"
+            }
+            Remedy::EpochRedirect => "bounces of any cause, including REPLICAOF by hand",
+            Remedy::BounceGuard => "storms: thousands of redirects become tens",
+            Remedy::AnswersByVoter => "abandoned elections that could have been won",
+            Remedy::CurableRefusals => {
+                "elections that repeat without a pause, thousands in a second"
+            }
+            Remedy::NoLateVotes => {
+                "elections won with votes of an earlier one, and two nodes with one epoch"
+            }
+            Remedy::SlotsToldAtOnce => {
+                "slots that return to their source, and the writes lost with them"
+            }
+            Remedy::FailoverAfterSlots => "the same, where an operator asks for the failover",
+            Remedy::StandsWhenSynced => "the loss of a shard's keys",
+        }
+    }
+
+    /// Describes the remedy's drawback.
+    pub const fn costs(self) -> &'static str {
+        match self {
+            Remedy::StateCheck => "READONLY for writes in the window, reads from a demoted node",
+            Remedy::PauseFirst => "nothing that was measured",
+            Remedy::Merged => "waiting for as long as the hand-over takes, including reads",
+            Remedy::UnblockAtCompletion => "blocked clients wait if a failover does not end",
+            Remedy::RedirectAtCompletion => "blocked clients wait if a failover does not end",
+            Remedy::TargetHolds => {
+                "an entry in the replication stream; reads at the target wait in waiting-for-sync too"
+            }
+            Remedy::DemoteWhenConnected => {
+                "without TIMEOUT up to a second more of waiting, because PINGs continue while it \
+                 connects"
+            }
+            Remedy::IdempotentPromotion => {
+                "an old primary whose target dies after the request waits for ABORT, without a primary"
+            }
+            Remedy::CheckedPromotion => {
+                "a FORCE does not help a target that has lost its link: the failover is aborted"
+            }
+            Remedy::EpochRedirect => {
+                "a new capability, counters on every node, and up to half a second of back-off after a promotion"
+            }
+            Remedy::BounceGuard => "up to half a second of back-off after a promotion",
+            Remedy::AnswersByVoter => "nothing that was measured",
+            Remedy::CurableRefusals => {
+                "after a temporary refusal, the next election waits four node timeouts"
+            }
+            Remedy::NoLateVotes => "nothing that was measured",
+            Remedy::SlotsToldAtOnce => "nothing that was measured",
+            Remedy::FailoverAfterSlots => "a manual failover that begins up to 0.1 s later",
+            Remedy::StandsWhenSynced => "a shard without a primary until an operator acts",
+        }
+    }
+
+    /// Describes the problems that remain.
+    pub const fn leaves(self) -> &'static str {
+        match self {
+            Remedy::StateCheck => "bounces outside a failover",
+            Remedy::PauseFirst => "bounces of reads",
+            Remedy::Merged => {
+                "two redirects for arrivals at the target, bounces outside a failover"
+            }
+            Remedy::UnblockAtCompletion => "UNBLOCKED and a lost connection at the end",
+            Remedy::RedirectAtCompletion => "UNBLOCKED for WAIT and without the capability",
+            Remedy::TargetHolds => {
+                "bounces outside a failover, and at nodes that do not learn of it"
+            }
+            Remedy::DemoteWhenConnected => {
+                "one round trip with two replicas, and everything that happens after PSYNC is sent"
+            }
+            Remedy::IdempotentPromotion => "two primaries after ABORT or a restart of either node",
+            Remedy::CheckedPromotion => {
+                "a FORCE to a target that lags, and an abort that the target has not heard of"
+            }
+            Remedy::EpochRedirect => "old libraries, and the first redirect of a new client",
+            Remedy::BounceGuard => "more than one redirect for a command",
+            Remedy::AnswersByVoter => "refusals that a new epoch cannot change",
+            Remedy::CurableRefusals => "abandoned elections that could have been won",
+            Remedy::NoLateVotes => "epochs that nodes take without a vote",
+            Remedy::SlotsToldAtOnce => "failovers whose replica does not hear of it",
+            Remedy::FailoverAfterSlots => "automatic failovers",
+            Remedy::StandsWhenSynced => {
+                "clusters with cluster-replica-validity-factor 0, and CLUSTER FAILOVER FORCE"
+            }
+        }
+    }
+
+    /// Returns the issue, pull request or code that the remedy comes from.
+    pub const fn source(self) -> &'static str {
+        match self {
+            Remedy::StateCheck | Remedy::PauseFirst => "proposed in issue 821",
+            Remedy::Merged => "PR 871, merged into 8.0.0-rc2 (server.c:3808)",
+            Remedy::UnblockAtCompletion => "PR 848, first commit, closed unmerged",
+            Remedy::RedirectAtCompletion => "PR 2329, merged; blocked.c of 9.x",
+            Remedy::TargetHolds => "a proposal after issue 821 and PR 871: hold at both nodes",
+            Remedy::DemoteWhenConnected => {
+                "a proposal after issue 821; cluster mode's CLUSTER FAILOVER keeps the paused primary likewise"
+            }
+            Remedy::IdempotentPromotion => {
+                "a proposal after redis PR 8315, which names the two primaries of a lost reply"
+            }
+            Remedy::CheckedPromotion => {
+                "a proposal after the conformance case of a target that restarts with an old snapshot (C41)"
+            }
+            Remedy::EpochRedirect => {
+                "a proposal after issue 821; Kafka KIP-951 and CockroachDB order such answers likewise"
+            }
+            Remedy::BounceGuard => "tikv/client-go b75f6ef config/retry/config.go:127-128",
+            Remedy::AnswersByVoter => "issue 4626; PR 4655, open in September 2026",
+            Remedy::CurableRefusals => "PR 4700, open in September 2026",
+            Remedy::NoLateVotes => "the review of PR 4655, open in September 2026",
+            Remedy::SlotsToldAtOnce | Remedy::FailoverAfterSlots => {
+                "a proposal after issue 2724, open in December 2026"
+            }
+            Remedy::StandsWhenSynced => "redis PR 15680, merged there in 2026",
+        }
+    }
+}
+
+/// A set of remedies.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Remedies(u32);
+
+impl Remedies {
+    /// The empty set.
+    pub const NONE: Remedies = Remedies(0);
+
+    /// Returns the set with `remedy` added.
+    pub const fn with(self, remedy: Remedy) -> Remedies {
+        Remedies(self.0 | 1 << remedy as u32)
+    }
+
+    /// Returns whether the set contains `remedy`.
+    pub const fn has(self, remedy: Remedy) -> bool {
+        self.0 & 1 << remedy as u32 != 0
+    }
+
+    /// Returns the remedies in the order of [`Remedy::ALL`].
+    pub fn iter(self) -> impl Iterator<Item = Remedy> {
+        Remedy::ALL
+            .into_iter()
+            .filter(move |remedy| self.has(*remedy))
+    }
+}

@@ -1,0 +1,139 @@
+//! Reflection over the rules of a behaviour, so that a single rule can be swapped in from another.
+
+use super::behaviour::Behaviour;
+
+/// One of the rules in which behaviours differ.
+pub struct BehaviourRule {
+    /// The path of the field, such as `while_in_progress` or `cluster.news`.
+    pub name: &'static str,
+    /// Formats the rule's value in a behaviour.
+    pub value: fn(&Behaviour) -> String,
+    differs: fn(&Behaviour, &Behaviour) -> bool,
+    take: fn(&mut Behaviour, &Behaviour),
+}
+
+macro_rules! rules {
+    ($($first:ident $(. $second:ident)?;)*) => {
+        static RULES: &[BehaviourRule] = &[$(BehaviourRule {
+            name: concat!(stringify!($first) $(, ".", stringify!($second))?),
+            value: |of| format!("{:?}", of.$first $(. $second)?),
+            differs: |one, other| one.$first $(. $second)? != other.$first $(. $second)?,
+            take: |to, from| to.$first $(. $second)? = from.$first $(. $second)?,
+        },)*];
+    };
+}
+
+rules! {
+    gates;
+    capa;
+    while_in_progress;
+    redirect_in_multi;
+    blocked_clients;
+    failover_target;
+    demotion;
+    promotion;
+    promotion_check;
+    redirect_epoch;
+    client_guard;
+    replconf_version;
+    wording;
+    postponed_unblock;
+    dual_channel_reply;
+    dual_channel;
+    snapshot_reader;
+    empty_stream;
+    redis.pauses_are_apart;
+    redis.history_is_kept;
+    redis.history_is_loaded;
+    redis.diskless_sync;
+    redis.manual_failover_unpauses;
+    redis.shutdown_waits;
+    redis.scripts_declare;
+    redis.newer_flags;
+    redis.half_moved_waits;
+    redis.cluster_hostnames;
+    cluster.election_delay;
+    cluster.failed_primary_rank;
+    cluster.planned_at_fail;
+    cluster.best_replica_at_once;
+    cluster.stale_fail_flag;
+    cluster.reset_by_foreign_epoch;
+    cluster.votes_are_rationed;
+    cluster.refusal_with_update;
+    cluster.refusal_is_told;
+    cluster.lost_election;
+    cluster.counted_refusals;
+    cluster.late_votes;
+    cluster.restarted_votes;
+    cluster.manual_resets_election;
+    cluster.manual_in_one_turn;
+    cluster.manual_timeout_option;
+    cluster.fail_checked_at_pfail;
+    cluster.failure_reports;
+    cluster.dials_are_rationed;
+    cluster.renewed_despite_data;
+    cluster.gossip_choice;
+    cluster.gossip_about_lost;
+    cluster.news;
+    cluster.slots_outlive_role;
+    cluster.keeps_old_place;
+    cluster.slots_by_old_primary;
+    cluster.stale_packets;
+    cluster.keyless_redirect;
+    cluster.script_slots_first;
+    cluster.replicas_keep_epochs;
+    cluster.forgotten_by_all;
+    cluster.greets_again;
+    cluster.atomic_slot_migration;
+    cluster.slots_told_at_once;
+    cluster.failover_after_slots;
+    cluster.stands_when_synced;
+}
+
+impl BehaviourRule {
+    /// Returns the rules in which two behaviours differ.
+    pub fn between(
+        one: &'static Behaviour,
+        other: &'static Behaviour,
+    ) -> impl Iterator<Item = &'static BehaviourRule> {
+        RULES.iter().filter(|rule| (rule.differs)(one, other))
+    }
+
+    /// Returns `behaviour` with this rule taken from `other`. Each call leaks its result.
+    pub fn swap_in(&self, behaviour: &Behaviour, other: &Behaviour) -> &'static Behaviour {
+        let name = format!("{} with {} of {}", behaviour.name, self.name, other.name);
+        let mut mixed = Behaviour {
+            name: Box::leak(name.into_boxed_str()),
+            ..*behaviour
+        };
+        (self.take)(&mut mixed, other);
+        Box::leak(Box::new(mixed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::valkey::BEHAVIOURS;
+
+    /// Fails if a field is missing from `rules!`.
+    #[test]
+    fn all_rules_together_make_the_other_behaviour() {
+        for one in BEHAVIOURS {
+            for other in BEHAVIOURS {
+                let mut mixed = Behaviour { ..*one };
+                BehaviourRule::between(one, other).for_each(|rule| (rule.take)(&mut mixed, other));
+                let same_words = Behaviour {
+                    name: other.name,
+                    aliases: other.aliases,
+                    summary: other.summary,
+                    source: other.source,
+                    base: other.base,
+                    remedies: other.remedies,
+                    ..mixed
+                };
+                assert_eq!(&same_words, other, "from {}", one.name);
+            }
+        }
+    }
+}
