@@ -49,7 +49,7 @@ fn several_scenarios_are_taken_together() {
     for part in [
         "2 scenarios, seeds 0..2: 1 of 3 defects detected\n",
         "\n  never-promoted               2, clean-failover\n",
-        "\n  version-unsaid               The handshake leaves out the version.\n",
+        "\n  version-unsaid               The handshake omits `REPLCONF version`.\n",
         "\n  second-vote\n",
     ] {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);

@@ -11,14 +11,14 @@ use super::{InstanceId, Sentinel, SentinelEvent, elapsed_exceeds};
 use crate::valkey::NodeId;
 use rebound_engine::{Duration, Time};
 
-/// How a primary is replaced.
+/// The kind of Sentinel failover.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Way", rename_all = "kebab-case")]
 pub enum FailoverMode {
-    /// The replica is ordered to be a primary, whatever the old one does; that is converted later.
+    /// Sentinel promotes a replica with `REPLICAOF NO ONE`, and demotes the old primary later.
     #[default]
     Classic,
-    /// The primary is ordered to hand over (`SENTINEL FAILOVER … COORDINATED`, since 9.0).
+    /// Sentinel sends `FAILOVER` to the primary (`SENTINEL FAILOVER … COORDINATED`, since 9.0).
     Coordinated,
 }
 

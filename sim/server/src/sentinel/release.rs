@@ -7,13 +7,13 @@ use serde::Deserialize;
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Release")]
 pub enum SentinelRelease {
-    /// Up to 8.1: it knows nothing of `FAILOVER`.
+    /// Up to 8.1, without support for `FAILOVER`.
     #[serde(rename = "8.0", alias = "8.1", alias = "7.2")]
     V8_0,
-    /// 9.0.0, the first that can coordinate (PR 1292).
+    /// 9.0.0, the first with coordinated failovers (PR 1292).
     #[serde(rename = "9.0.0")]
     V9_0_0,
-    /// 9.0 as it is now.
+    /// 9.0.5 and later, except 9.1.0.
     #[default]
     #[serde(rename = "9.0", alias = "9.1")]
     V9_0,

@@ -13,7 +13,7 @@ use rebound_engine::Duration;
 /// The JSON Schema of such a field.
 pub(super) struct LoadTime;
 
-/// Data, and how fast they are read.
+/// The size of the data and the transfer rate.
 #[derive(Deserialize, JsonSchema)]
 #[serde(
     rename = "Amount",
@@ -21,9 +21,9 @@ pub(super) struct LoadTime;
     expecting = "an object with \"size\" and \"rate\""
 )]
 struct SizeAndRate {
-    /// Bytes.
+    /// The size in bytes.
     size: u64,
-    /// Bytes a second.
+    /// The rate in bytes a second.
     rate: u64,
 }
 
@@ -73,7 +73,7 @@ impl JsonSchema for LoadTime {
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "description": "How long data take: a duration, or their size and the rate at which they are read.",
+            "description": "A save or load time: a duration, or a size and a rate.",
             "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<SizeAndRate>()]
         })
     }

@@ -34,7 +34,7 @@ pub enum Defect {
     /// The pause is checked before the redirect.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     PauseBeforeRedirect,
-    /// Whether a replica may write is checked before the redirect.
+    /// The read-only check comes before the redirect.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     ReadOnlyBeforeRedirect,
     /// A replica never redirects.
@@ -43,16 +43,16 @@ pub enum Defect {
     /// A replica executes writes.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     ReplicaWrites,
-    /// No pause holds a command.
+    /// Commands run despite a pause.
     #[strum(message = "processCommand, 8.0.1 server.c:4134")]
     PauseIgnored,
-    /// A node that is still loading its data answers.
+    /// A node serves commands while it loads its data.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     LoadingIgnored,
-    /// A replica without its primary answers, though `replica-serve-stale-data` is off.
+    /// A disconnected replica serves commands although `replica-serve-stale-data` is off.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     StaleDataServed,
-    /// A primary takes writes with fewer replicas than `min-replicas-to-write`.
+    /// A primary accepts writes with fewer replicas than `min-replicas-to-write`.
     #[strum(message = "checkGoodReplicasStatus, 8.0.1 replication.c")]
     MinReplicasIgnored,
     /// In a hand-over, the old primary redirects.
@@ -61,15 +61,15 @@ pub enum Defect {
     /// In a hand-over, the old primary serves what it would redirect.
     #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 871)")]
     HandOverServes,
-    /// A redirect names the node that gives it.
+    /// A node redirects clients to itself.
     #[strum(message = "processCommand, 8.0.1 server.c:3942")]
     RedirectsToItself,
-    /// A replica redirects the reads of clients that said `READONLY`, too.
+    /// A replica redirects reads even after `READONLY`.
     #[strum(message = "processCommand, 8.0.1 server.c:3942; getNodeByQuery, cluster.c:978")]
     ReadersRedirected,
 
     // Transactions.
-    /// A redirect leaves a transaction alone.
+    /// A redirect does not abort a transaction.
     #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 895)")]
     RedirectSparesTransaction,
     /// `EXEC` runs a transaction although one of its commands was refused.
@@ -80,10 +80,10 @@ pub enum Defect {
     /// Blocked clients are disconnected when the failover succeeds instead of when it starts.
     #[strum(message = "replicationSetPrimary, 8.0.1 replication.c:3754")]
     ThrownOutLate,
-    /// Blocked clients are disconnected when the failover begins, and not redirected at its end.
+    /// Blocked clients are disconnected when the failover starts instead of redirected at its end.
     #[strum(message = "disconnectOrRedirectAllBlockedClients, 9.0 blocked.c (PR 2329)")]
     ThrownOutEarly,
-    /// Blocked clients stay with a node that becomes a replica.
+    /// Clients stay blocked on a node that becomes a replica.
     #[strum(message = "disconnectAllBlockedClients, 8.0.1 blocked.c:279")]
     BlockedForgotten,
     /// `WAIT` returns at once.
@@ -91,7 +91,7 @@ pub enum Defect {
     WaitReturnsAtOnce,
 
     // Pauses.
-    /// The failover's pause ends when the node demotes itself, and not with the failover.
+    /// The failover's pause ends at the demotion instead of at the end of the failover.
     #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
     PauseLiftedEarly,
     /// The failover's pause never ends.
@@ -108,16 +108,16 @@ pub enum Defect {
     /// The old primary hands over before the target has caught up.
     #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
     OffsetUnchecked,
-    /// `FAILOVER TO` hands over to the first replica, whichever is named.
+    /// `FAILOVER TO` ignores its target and hands over to the first replica.
     #[strum(message = "failoverCommand, 8.0.1 replication.c:4825")]
     TargetIgnored,
-    /// `FORCE` has no effect: the failover is given up after `TIMEOUT`.
+    /// `FORCE` has no effect: the failover is aborted after `TIMEOUT`.
     #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
     ForceIgnored,
-    /// `TIMEOUT` ends a hand-over, too.
+    /// `TIMEOUT` also aborts a hand-over in progress.
     #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
     TimeoutInProgress,
-    /// `FAILOVER ABORT` says OK and does nothing.
+    /// `FAILOVER ABORT` replies OK and does nothing.
     #[strum(message = "abortFailover, 8.0.1 replication.c:4783")]
     AbortIgnored,
     /// A hand-over that fails leaves the old primary a replica.
@@ -126,7 +126,7 @@ pub enum Defect {
     /// The old primary demotes itself only when it has reached the target.
     #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
     DemotedLate,
-    /// A hand-over whose connection fails is given up at once.
+    /// A hand-over whose connection fails is aborted without a retry.
     #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3333")]
     NothingRetried,
     /// An old primary retries an unanswered hand-over.
@@ -143,13 +143,13 @@ pub enum Defect {
     PromotionUnanswered,
 
     // Replication.
-    /// The handshake leaves out the version.
+    /// The handshake omits `REPLCONF version`.
     #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3333")]
     VersionUnsaid,
-    /// A promoted node keeps its replication id.
+    /// A promoted node keeps its replication ID.
     #[strum(message = "shiftReplicationId, 8.0.1 replication.c:1836")]
     ReplidKept,
-    /// A promoted node forgets the replication id that it had.
+    /// A promoted node does not keep its old replication ID as the second one.
     #[strum(message = "shiftReplicationId, 8.0.1 replication.c:1836")]
     SecondReplidForgotten,
     /// A replica with writes that the new primary lacks gets a partial resync.
@@ -167,21 +167,21 @@ pub enum Defect {
     /// A replica applies each write twice.
     #[strum(message = "processInputBuffer, 8.0.1 networking.c")]
     WritesReplicatedTwice,
-    /// A replica loses the writes that come while it is paused.
+    /// A replica loses the writes that arrive while it is paused.
     #[strum(message = "unblockPostponedClients, 8.0.1 networking.c:4508")]
     PausedStreamLost,
-    /// A replica acknowledges whatever it gets at once, and not once a second.
+    /// A replica acknowledges every write at once instead of once a second.
     #[strum(message = "replicationCron, 8.0.1 replication.c:4496")]
     AcknowledgedAtOnce,
 
     // Shutdown and restart.
-    /// `SHUTDOWN` waits for no replica.
+    /// `SHUTDOWN` does not wait for replicas.
     #[strum(message = "prepareForShutdown, 8.0.1 server.c (PR 9872)")]
     ShutdownHurries,
     /// A restarted primary forgets the replication ID of its data.
     #[strum(message = "loadDataFromDisk, 8.0.1 server.c (PR 8015)")]
     HistoryNotLoaded,
-    /// `CONFIG REWRITE` does not save whose replica the node is.
+    /// `CONFIG REWRITE` does not save the `replicaof` line.
     #[strum(message = "rewriteConfigReplicaOfOption, 8.0.1 config.c")]
     RoleNotSaved,
 
@@ -189,7 +189,7 @@ pub enum Defect {
     /// A primary votes for several replicas in one epoch.
     #[strum(message = "clusterSendFailoverAuthIfNeeded, 8.0.1 cluster_legacy.c:4286")]
     SecondVote,
-    /// A primary votes in an election of an epoch that is over.
+    /// A primary grants a vote request from an old epoch.
     #[strum(message = "clusterSendFailoverAuthIfNeeded, 8.0.1 cluster_legacy.c:4286")]
     OldEpochVoted,
     /// One vote wins an election.
@@ -201,7 +201,7 @@ pub enum Defect {
     /// A node that cannot reach another marks it failed without a majority.
     #[strum(message = "markNodeAsFailingIfNeeded, 8.0.1 cluster_legacy.c")]
     FailedByOne,
-    /// A node gives its slots to whoever claims them, under whatever epoch.
+    /// A node accepts any claim to a slot, regardless of its epoch.
     #[strum(message = "clusterUpdateSlotsConfigWith, 8.0.1 cluster_legacy.c:2443")]
     OlderClaimWins,
     /// Two primaries with the same epoch both keep it.
@@ -210,13 +210,13 @@ pub enum Defect {
     /// A replica continues an election whose epoch another node has taken.
     #[strum(message = "clusterProcessPacket, 8.0.9 cluster_legacy.c (PR 1339)")]
     TakenEpochIgnored,
-    /// Slots lose their owner when it says that it is a replica now.
+    /// Slots become unassigned when their owner announces its demotion.
     #[strum(message = "clusterProcessPacket, 8.0.1 cluster_legacy.c:3069")]
     SlotsFallWithRole,
     /// `CLUSTER FAILOVER` does not wait for the replica to catch up.
     #[strum(message = "clusterHandleManualFailover, 8.0.1 cluster_legacy.c")]
     ManualOffsetUnchecked,
-    /// `MOVED` names the node that had the slot at first.
+    /// `MOVED` names the slot's original owner.
     #[strum(message = "clusterRedirectClient, 8.0.1 cluster.c")]
     MovedToFirstOwner,
     /// A node that is migrating a slot does not answer `ASK` for missing keys.

@@ -292,7 +292,7 @@ impl Remedy {
             }
             Remedy::TargetHolds => "the two redirects of clients that arrive at the target",
             Remedy::DemoteWhenConnected => {
-                "two replicas while the target cannot be reached: reads are served, plain writes wait, TIMEOUT applies"
+                "the lack of a primary while the target is unreachable: reads are served, plain writes wait, TIMEOUT applies"
             }
             Remedy::IdempotentPromotion => {
                 "two primaries after a lost or late reply to PSYNC FAILOVER"
@@ -312,7 +312,9 @@ impl Remedy {
             Remedy::SlotsToldAtOnce => {
                 "slots that return to their source, and the writes lost with them"
             }
-            Remedy::FailoverAfterSlots => "the same, where an operator asks for the failover",
+            Remedy::FailoverAfterSlots => {
+                "slots that return to their source after a manual failover"
+            }
             Remedy::StandsWhenSynced => "the loss of a shard's keys",
         }
     }
@@ -378,7 +380,7 @@ impl Remedy {
             Remedy::AnswersByVoter => "refusals that a new epoch cannot change",
             Remedy::CurableRefusals => "abandoned elections that could have been won",
             Remedy::NoLateVotes => "epochs that nodes take without a vote",
-            Remedy::SlotsToldAtOnce => "failovers whose replica does not hear of it",
+            Remedy::SlotsToldAtOnce => "failovers whose replica misses the broadcast",
             Remedy::FailoverAfterSlots => "automatic failovers",
             Remedy::StandsWhenSynced => {
                 "clusters with cluster-replica-validity-factor 0, and CLUSTER FAILOVER FORCE"
