@@ -194,7 +194,7 @@ fn wait_condition(blocked: Blocked) -> (WaitCondition, Time) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::valkey::message::{Tag, WriteId};
+    use crate::valkey::{Tag, WriteId};
     use proptest::prelude::*;
 
     #[test]
