@@ -12,11 +12,8 @@ pub struct Svg {
 /// The SVG `text-anchor`: the part of a text that lies at its position.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum TextAnchor {
-    /// The text's start.
     Start,
-    /// The text's centre.
     Middle,
-    /// The text's end.
     End,
 }
 
@@ -41,7 +38,6 @@ pub fn truncate_to(text: &str, width: f64) -> String {
 }
 
 impl Svg {
-    /// Creates an empty image.
     pub fn new(width: f64, height: f64) -> Svg {
         Svg {
             width,

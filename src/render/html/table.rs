@@ -31,7 +31,6 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// Creates a cell of plain text.
     pub fn text(text: &str) -> Cell {
         Cell::html(markup!("{}", text))
     }

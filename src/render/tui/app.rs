@@ -43,7 +43,6 @@ pub enum Overlay {
 /// The content of the record pane.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ListMode {
-    /// Every record.
     Everything,
     /// Only the condensed story.
     Story,
@@ -52,7 +51,6 @@ pub enum ListMode {
 /// A message in the footer, shown until the next key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FooterMessage {
-    /// The message.
     pub words: String,
     /// `true` for an error.
     pub bad: bool,
@@ -61,9 +59,7 @@ pub struct FooterMessage {
 /// The event loop's next step after a key.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum LoopControl {
-    /// Wait for the next key.
     Continue,
-    /// Leave the TUI.
     Quit,
 }
 

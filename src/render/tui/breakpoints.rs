@@ -181,7 +181,6 @@ fn check_named(name: &str) -> Result<CheckId, String> {
 pub struct BreakpointList(Vec<Breakpoint>);
 
 impl BreakpointList {
-    /// Returns the breakpoints.
     pub fn all(&self) -> &[Breakpoint] {
         &self.0
     }

@@ -7,9 +7,7 @@ pub struct CursorPosition(pub usize);
 /// The direction of a move or search.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum SeekDirection {
-    /// Towards the end.
     Forward,
-    /// Towards the beginning.
     Back,
 }
 

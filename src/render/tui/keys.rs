@@ -52,7 +52,6 @@ pub enum Zoom {
 /// The action of a key while a prompt is open.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum PromptEdit {
-    /// Adds a character.
     Type(char),
     /// Deletes the last character.
     Erase,
@@ -74,191 +73,43 @@ const PAGE_STEP: usize = 100;
 type KeyBinding = (&'static [KeyCode], &'static str, KeyAction, &'static str);
 
 use KeyCode::{Char, Down, End, Enter, Home, Left, PageDown, PageUp, Right, Tab, Up};
+use SeekDirection::{Back, Forward};
 
 /// All key bindings, in the order of the help screen.
+#[rustfmt::skip]
 pub const KEYS: [KeyBinding; 32] = [
-    (
-        &[Right, Char('l'), Down, Char('j')],
-        "→ l",
-        KeyAction::Step(SeekDirection::Forward, 1),
-        "next record or story line",
-    ),
-    (
-        &[Left, Char('h'), Up, Char('k')],
-        "← h",
-        KeyAction::Step(SeekDirection::Back, 1),
-        "previous",
-    ),
-    (
-        &[Char('L')],
-        "Shift-→",
-        KeyAction::Step(SeekDirection::Forward, LONG_STEP),
-        "ten forward (or L)",
-    ),
-    (
-        &[Char('H')],
-        "Shift-←",
-        KeyAction::Step(SeekDirection::Back, LONG_STEP),
-        "ten back (or H)",
-    ),
-    (
-        &[PageDown],
-        "PgDn",
-        KeyAction::Step(SeekDirection::Forward, PAGE_STEP),
-        "a hundred forward",
-    ),
-    (
-        &[PageUp],
-        "PgUp",
-        KeyAction::Step(SeekDirection::Back, PAGE_STEP),
-        "a hundred back",
-    ),
-    (
-        &[Home, Char('g')],
-        "Home g",
-        KeyAction::Edge(SeekDirection::Back),
-        "to the beginning",
-    ),
-    (
-        &[End, Char('G')],
-        "End G",
-        KeyAction::Edge(SeekDirection::Forward),
-        "to the end",
-    ),
-    (
-        &[Char('n')],
-        "n",
-        KeyAction::Finding(SeekDirection::Forward),
-        "next finding",
-    ),
-    (
-        &[Char('N')],
-        "N",
-        KeyAction::Finding(SeekDirection::Back),
-        "previous finding",
-    ),
-    (
-        &[Enter],
-        "Enter",
-        KeyAction::Choose,
-        "choose from all findings",
-    ),
-    (
-        &[Char('b')],
-        "b",
-        KeyAction::Bounce(SeekDirection::Forward),
-        "next bounce",
-    ),
-    (
-        &[Char('B')],
-        "B",
-        KeyAction::Bounce(SeekDirection::Back),
-        "previous bounce",
-    ),
-    (
-        &[Char('+'), Char('=')],
-        "+",
-        KeyAction::Zoom(Zoom::In),
-        "zoom the top line in",
-    ),
-    (
-        &[Char('-')],
-        "-",
-        KeyAction::Zoom(Zoom::Out),
-        "zoom the top line out",
-    ),
-    (
-        &[Char('0')],
-        "0",
-        KeyAction::Zoom(Zoom::Whole),
-        "the whole run on the top line",
-    ),
-    (
-        &[Char('a')],
-        "a",
-        KeyAction::Ask(PromptKind::Breakpoint),
-        "add a breakpoint",
-    ),
-    (
-        &[Char('c')],
-        "c",
-        KeyAction::Continue(SeekDirection::Forward),
-        "continue to a breakpoint",
-    ),
-    (
-        &[Char('C')],
-        "C",
-        KeyAction::Continue(SeekDirection::Back),
-        "continue backwards",
-    ),
-    (
-        &[Char('d')],
-        "d",
-        KeyAction::Ask(PromptKind::Delete),
-        "delete a breakpoint, or all",
-    ),
-    (
-        &[Char('t')],
-        "t",
-        KeyAction::Ask(PromptKind::Time),
-        "go to a time, such as 1.2s",
-    ),
-    (
-        &[Char('f')],
-        "f",
-        KeyAction::Ask(PromptKind::Client),
-        "follow a client, such as app/3",
-    ),
-    (
-        &[Tab],
-        "Tab",
-        KeyAction::NextFlagged,
-        "next client with a finding",
-    ),
-    (
-        &[Char('/')],
-        "/",
-        KeyAction::Ask(PromptKind::Search),
-        "search",
-    ),
-    (
-        &[Char('.')],
-        ".",
-        KeyAction::Match(SeekDirection::Forward),
-        "next match",
-    ),
-    (
-        &[Char(',')],
-        ",",
-        KeyAction::Match(SeekDirection::Back),
-        "previous match",
-    ),
-    (
-        &[Char('s')],
-        "s",
-        KeyAction::ToggleStory,
-        "every record, or the story",
-    ),
-    (
-        &[Char(']')],
-        "]",
-        KeyAction::Scroll(SeekDirection::Forward),
-        "scroll nodes down",
-    ),
-    (
-        &[Char('[')],
-        "[",
-        KeyAction::Scroll(SeekDirection::Back),
-        "scroll nodes up",
-    ),
+    (&[Right, Char('l'), Down, Char('j')], "→ l", KeyAction::Step(Forward, 1), "next record or story line"),
+    (&[Left, Char('h'), Up, Char('k')], "← h", KeyAction::Step(Back, 1), "previous"),
+    (&[Char('L')], "Shift-→", KeyAction::Step(Forward, LONG_STEP), "ten forward (or L)"),
+    (&[Char('H')], "Shift-←", KeyAction::Step(Back, LONG_STEP), "ten back (or H)"),
+    (&[PageDown], "PgDn", KeyAction::Step(Forward, PAGE_STEP), "a hundred forward"),
+    (&[PageUp], "PgUp", KeyAction::Step(Back, PAGE_STEP), "a hundred back"),
+    (&[Home, Char('g')], "Home g", KeyAction::Edge(Back), "to the beginning"),
+    (&[End, Char('G')], "End G", KeyAction::Edge(Forward), "to the end"),
+    (&[Char('n')], "n", KeyAction::Finding(Forward), "next finding"),
+    (&[Char('N')], "N", KeyAction::Finding(Back), "previous finding"),
+    (&[Enter], "Enter", KeyAction::Choose, "choose from all findings"),
+    (&[Char('b')], "b", KeyAction::Bounce(Forward), "next bounce"),
+    (&[Char('B')], "B", KeyAction::Bounce(Back), "previous bounce"),
+    (&[Char('+'), Char('=')], "+", KeyAction::Zoom(Zoom::In), "zoom the top line in"),
+    (&[Char('-')], "-", KeyAction::Zoom(Zoom::Out), "zoom the top line out"),
+    (&[Char('0')], "0", KeyAction::Zoom(Zoom::Whole), "the whole run on the top line"),
+    (&[Char('a')], "a", KeyAction::Ask(PromptKind::Breakpoint), "add a breakpoint"),
+    (&[Char('c')], "c", KeyAction::Continue(Forward), "continue to a breakpoint"),
+    (&[Char('C')], "C", KeyAction::Continue(Back), "continue backwards"),
+    (&[Char('d')], "d", KeyAction::Ask(PromptKind::Delete), "delete a breakpoint, or all"),
+    (&[Char('t')], "t", KeyAction::Ask(PromptKind::Time), "go to a time, such as 1.2s"),
+    (&[Char('f')], "f", KeyAction::Ask(PromptKind::Client), "follow a client, such as app/3"),
+    (&[Tab], "Tab", KeyAction::NextFlagged, "next client with a finding"),
+    (&[Char('/')], "/", KeyAction::Ask(PromptKind::Search), "search"),
+    (&[Char('.')], ".", KeyAction::Match(Forward), "next match"),
+    (&[Char(',')], ",", KeyAction::Match(Back), "previous match"),
+    (&[Char('s')], "s", KeyAction::ToggleStory, "every record, or the story"),
+    (&[Char(']')], "]", KeyAction::Scroll(Forward), "scroll nodes down"),
+    (&[Char('[')], "[", KeyAction::Scroll(Back), "scroll nodes up"),
     (&[Char('?')], "?", KeyAction::Help, "this help"),
     (&[Char('q')], "q", KeyAction::Quit, "quit"),
-    (
-        &[],
-        "Ctrl-C",
-        KeyAction::Quit,
-        "quit at once (exit code 130)",
-    ),
+    (&[], "Ctrl-C", KeyAction::Quit, "quit at once (exit code 130)"),
 ];
 
 /// Returns the action of a key while no prompt is open.

@@ -14,11 +14,8 @@ const MIN_TITLED_HEIGHT: u16 = 16;
 /// The number of lines that each pane needs for its whole content.
 #[derive(Copy, Clone, Debug)]
 pub struct PaneHeights {
-    /// The node pane.
     pub nodes: u16,
-    /// The client pane.
     pub clients: u16,
-    /// The findings pane.
     pub findings: u16,
     /// The finding at the cursor, if any. It has priority over the client pane.
     pub found: u16,
@@ -29,13 +26,9 @@ pub struct PaneHeights {
 /// The content area of each pane. A pane's title is on the line above its area.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct PaneAreas {
-    /// The node pane.
     pub nodes: Rect,
-    /// The client pane.
     pub clients: Rect,
-    /// The record pane.
     pub story: Rect,
-    /// The findings pane.
     pub findings: Rect,
     /// Prompt, notices and status.
     pub footer: Rect,

@@ -287,7 +287,6 @@ fn background(
 /// The direction in which a mark moves if its column is taken.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum MarkShift {
-    /// The mark does not move.
     Stays,
     /// For the start of something.
     Left,

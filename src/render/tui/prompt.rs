@@ -5,15 +5,10 @@ use super::keys::PromptEdit;
 /// The purpose of a prompt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum PromptKind {
-    /// Add a breakpoint.
     Breakpoint,
-    /// Delete a breakpoint.
     Delete,
-    /// Go to a time.
     Time,
-    /// Follow a client.
     Client,
-    /// Search the records.
     Search,
 }
 
@@ -45,9 +40,7 @@ pub struct Prompt {
 pub enum PromptState {
     /// The prompt is still open.
     More,
-    /// The input was submitted.
     Done,
-    /// The prompt was cancelled.
     Dropped,
 }
 

@@ -53,7 +53,6 @@ pub struct Recording<'a> {
 pub struct PlacedLine {
     /// The position just after the record that the line describes.
     pub position: CursorPosition,
-    /// The story line.
     pub line: StoryLine,
 }
 

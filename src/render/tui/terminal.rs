@@ -36,13 +36,11 @@ pub struct Screen {
 /// An input of the event loop.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum TerminalInput {
-    /// A key press.
     Key(KeyEvent),
     /// A change of the terminal's size.
     Resized,
     /// A termination signal.
     Signal(i32),
-    /// No input arrived.
     Nothing,
 }
 

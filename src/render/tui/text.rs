@@ -31,7 +31,6 @@ pub struct Palette {
 }
 
 impl Palette {
-    /// Returns the style of a tone.
     pub fn style(self, tone: Tone) -> Style {
         let plain = Style::default();
         let colour = |style: Style, colour| {

@@ -209,20 +209,16 @@ impl MemberState {
     /// Describes the failure flags, if there are any: `b cannot reach it (PFAIL); c and c2 mark it
     /// as failed (FAIL)`.
     pub(crate) fn describe_flags(&self) -> Option<String> {
-        let say = |nodes: &[String], one: &str, several: &str| {
-            let verb = if nodes.len() == 1 { one } else { several };
+        let clause = |nodes: &[String], verb: &str| {
             (!nodes.is_empty()).then(|| format!("{} {verb}", format::join_names(nodes)))
         };
-        let possibly = say(
-            &self.possibly_failing_for,
-            "cannot reach it (PFAIL)",
-            "cannot reach it (PFAIL)",
-        );
-        let failed = say(
-            &self.failed_for,
-            "marks it as failed (FAIL)",
-            "mark it as failed (FAIL)",
-        );
+        let possibly = clause(&self.possibly_failing_for, "cannot reach it (PFAIL)");
+        let marks = if self.failed_for.len() == 1 {
+            "marks"
+        } else {
+            "mark"
+        };
+        let failed = clause(&self.failed_for, &format!("{marks} it as failed (FAIL)"));
         let parts: Vec<String> = possibly.into_iter().chain(failed).collect();
         (!parts.is_empty()).then(|| parts.join("; "))
     }

@@ -482,18 +482,7 @@ fn write_line(
             (run.attempt().map(|attempt| attempt.number), false)
         }
         Event::Net(_)
-        | Event::Node(
-            _,
-            NodeNote::Released { .. }
-            | NodeNote::Role { .. }
-            | NodeNote::Failover { .. }
-            | NodeNote::Cluster(_)
-            | NodeNote::Repeated { .. }
-            | NodeNote::Published { .. }
-            | NodeNote::Resync { .. }
-            | NodeNote::Process(_)
-            | NodeNote::Operator { .. },
-        )
+        | Event::Node(..)
         | Event::Client(_, ClientNote::Heard { .. } | ClientNote::SubscriptionLost { .. })
         | Event::Sentinel { .. }
         | Event::Fault { .. } => (None, false),

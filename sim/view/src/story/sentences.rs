@@ -178,24 +178,14 @@ impl SentenceWriter<'_> {
         let mut primaries = Vec::new();
         let mut replicas = Vec::new();
         for (id, node) in self.run.nodes() {
-            match node.reported() {
-                Some(RoleStatus {
-                    role: Role::Primary,
-                    ..
-                }) => primaries.push(self.names.node(id)),
-                Some(RoleStatus {
-                    role: Role::Replica,
-                    primary,
-                    ..
-                }) if id != changed => {
-                    let is = RoleText(Role::Replica, primary).describe(self.names);
-                    replicas.push(format!("{} is {is}", self.names.node(id)));
-                }
-                Some(RoleStatus {
-                    role: Role::Replica,
-                    ..
-                })
-                | None => {}
+            let Some(status) = node.reported() else {
+                continue;
+            };
+            if status.role == Role::Primary {
+                primaries.push(self.names.node(id));
+            } else if id != changed {
+                let is = RoleText(Role::Replica, status.primary).describe(self.names);
+                replicas.push(format!("{} is {is}", self.names.node(id)));
             }
         }
         match primaries[..] {

@@ -19,6 +19,13 @@ struct OpenBand {
     peak_postponed: u64,
 }
 
+impl OpenBand {
+    fn is(&self, kind: BandKind, words: &str) -> bool {
+        // The number of postponed commands changes constantly and must not split the band.
+        self.kind == kind && (kind == BandKind::Holding || self.words == words)
+    }
+}
+
 /// The bands of all lanes.
 pub(super) struct BandTracker {
     /// Indexed by lane.
@@ -57,11 +64,7 @@ impl BandTracker {
     ) {
         let mut kept = Vec::new();
         for mut open in std::mem::take(&mut self.open[lane as usize]) {
-            let continues = |(kind, words): &&(BandKind, String)| {
-                // The number of postponed commands changes constantly and must not split the band.
-                *kind == open.kind && (*kind == BandKind::Holding || *words == open.words)
-            };
-            if wanted.iter().any(|band| continues(&band)) {
+            if wanted.iter().any(|(kind, words)| open.is(*kind, words)) {
                 open.peak_postponed = open.peak_postponed.max(postponed);
                 kept.push(open);
             } else if open.since < at {
@@ -69,10 +72,7 @@ impl BandTracker {
             }
         }
         for (kind, words) in wanted {
-            let there = |open: &OpenBand| {
-                open.kind == kind && (kind == BandKind::Holding || open.words == words)
-            };
-            if !kept.iter().any(there) {
+            if !kept.iter().any(|open| open.is(kind, &words)) {
                 kept.push(OpenBand {
                     kind,
                     since: at,
@@ -144,27 +144,12 @@ impl BandTracker {
             .closed
             .into_iter()
             .map(|(lane, open, until)| {
-                let words = match open.kind {
-                    BandKind::Holding if open.peak_postponed == 1 => {
-                        "1 command postponed".to_owned()
-                    }
-                    BandKind::Holding => {
-                        format!("up to {} commands postponed", open.peak_postponed)
-                    }
-                    BandKind::Primary
-                    | BandKind::PrimaryDown
-                    | BandKind::Replica
-                    | BandKind::LinkDown
-                    | BandKind::Synchronizing
-                    | BandKind::Absent
-                    | BandKind::WaitingForSync
-                    | BandKind::InProgress
-                    | BandKind::ManualFailover
-                    | BandKind::Election
-                    | BandKind::TwoPrimaries
-                    | BandKind::Doubted
-                    | BandKind::SeesDown
-                    | BandKind::Fault => open.words,
+                let words = if open.kind != BandKind::Holding {
+                    open.words
+                } else if open.peak_postponed == 1 {
+                    "1 command postponed".to_owned()
+                } else {
+                    format!("up to {} commands postponed", open.peak_postponed)
                 };
                 Band {
                     lane,

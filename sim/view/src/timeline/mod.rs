@@ -308,21 +308,10 @@ impl TimelineBuilder {
                     | CommandOutcome::Unreachable => CommandProgress::Failed,
                 };
             }
-            Event::Net(
-                NetNote::Dialled { .. }
-                | NetNote::Connected { .. }
-                | NetNote::ConnectFailed { .. }
-                | NetNote::Closed { .. },
-            )
+            Event::Net(_)
             | Event::Node(..)
             | Event::Sentinel { .. }
-            | Event::Client(
-                _,
-                ClientNote::Element { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. }
-                | ClientNote::Ignored { .. },
-            )
+            | Event::Client(..)
             | Event::Fault { .. } => {}
         }
         let (who, other) = story::hosts(&self.run, &record.event);

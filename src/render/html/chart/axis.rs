@@ -8,9 +8,7 @@ use crate::render::text::format::grouped;
 /// The unit of an axis.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum AxisUnit {
-    /// A plain count.
     Count,
-    /// Nanoseconds.
     Nanos,
 }
 

@@ -12,7 +12,6 @@ pub struct Bin {
     pub from: u64,
     /// The exclusive upper bound.
     pub to: u64,
-    /// The number of values.
     pub count: u64,
 }
 

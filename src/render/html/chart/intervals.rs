@@ -7,11 +7,8 @@ use crate::render::html::svg::{Svg, TextAnchor, text_width, truncate_to};
 pub struct IntervalRow<'a> {
     /// The row's label.
     pub name: &'a str,
-    /// The mean difference.
     pub mean: f64,
-    /// The interval's lower bound.
     pub low: f64,
-    /// The interval's upper bound.
     pub high: f64,
     /// `true` if the difference is too small to matter, which draws it grey.
     pub negligible: bool,

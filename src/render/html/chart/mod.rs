@@ -54,7 +54,6 @@ pub struct ChartFigure<'a> {
     pub name: &'a str,
     /// The explanation after the title.
     pub caption: Markup,
-    /// The chart's data.
     pub table: &'a Table,
     /// Markup between the chart and its table.
     pub below: Markup,

@@ -11,7 +11,6 @@ pub struct BarSegment<'a> {
     pub name: &'a str,
     /// The CSS class that sets the colour.
     pub class: &'a str,
-    /// The segment's size.
     pub count: u64,
 }
 

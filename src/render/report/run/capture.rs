@@ -17,7 +17,6 @@ use rebound_batch::verify::Case;
 
 /// Everything that a run's page shows.
 pub struct RunPageData {
-    /// The run's report.
     pub report: RunReport,
     /// The parts that need the scenario, or the reason that they are missing.
     pub details: Result<RunDetails, String>,

@@ -17,10 +17,7 @@ use rebound_sim::results::{ChainHop, Finding, RunReport};
 
 use super::{followed, look};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
-use crate::render::text::format::{
-    self, bounced_clients, commands, count, counts, found_by, grouped, instant, redirects,
-    unconfirmed, writes,
-};
+use crate::render::text::format::{self, Figures, count, found_by, grouped, instant, unconfirmed};
 
 /// Renders the page.
 pub fn page(run: &RunPageData, since: &[Followed]) -> String {
@@ -105,20 +102,17 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
         grouped(report.events),
         Duration(report.virtual_ns)
     );
-    let mut facts = vec![
-        ("events", text(events)),
-        ("clients", text(bounced_clients(&report.clients))),
-        ("commands", text(commands(&report.commands))),
-        ("writes", text(writes(&report.writes))),
-        ("redirects", text(redirects(&report.hops, &report.bounces))),
-        ("errors", text(counts(&report.errors))),
+    let mut facts = vec![("events", text(events))];
+    let totals = Figures::of_run(report).named().into_iter();
+    facts.extend(totals.map(|(name, value)| (name, text(value))));
+    facts.extend([
         (
             "connections",
             markup!("{} opened", grouped(report.connections_opened)),
         ),
         ("scenario", code(&report.scenario_hash)),
         ("trace", code(&report.trace_hash)),
-    ];
+    ]);
     if let Some(real) = &report.real_servers {
         facts.push(("not judged", text(format::not_judged(real))));
     }

@@ -4,9 +4,7 @@ use rebound_sim::results::{SeedList, SweepReport, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::replay;
-use crate::render::text::format::{
-    bounced_clients, commands, counts, grouped, redirects, share, unconfirmed, writes,
-};
+use crate::render::text::format::{Figures, grouped, share, unconfirmed};
 use crate::render::text::summary::{Answer, step_count};
 
 /// Returns the page title.
@@ -61,12 +59,9 @@ fn requested_seeds(report: &SweepReport) -> u64 {
 pub fn facts(report: &SweepReport) -> Markup {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
-    let mut facts = vec![
-        ("clients", text(bounced_clients(&report.clients))),
-        ("commands", text(commands(&report.commands))),
-        ("writes", text(writes(&report.writes))),
-        ("redirects", text(redirects(&report.hops, &report.bounces))),
-        ("errors", text(counts(&report.errors))),
+    let totals = Figures::of_sweep(report).named().into_iter();
+    let mut facts: Vec<_> = totals.map(|(name, value)| (name, text(value))).collect();
+    facts.extend([
         (
             "connections",
             markup!("{} opened", grouped(report.connections_opened)),
@@ -75,7 +70,7 @@ pub fn facts(report: &SweepReport) -> Markup {
         ("scenario", code(&report.scenario_hash)),
         ("model", text(report.model.clone())),
         ("digest", code(&report.digest)),
-    ];
+    ]);
     facts.extend(
         report
             .steps
