@@ -10,15 +10,15 @@ use rebound_engine::Time;
 
 /// A replication ID and offset. A turn must not decrease the offset under the same ID.
 #[derive(Copy, Clone)]
-pub(super) struct StreamPosition {
+pub(super) struct ReplPosition {
     replid: ReplId,
     offset: u64,
 }
 
 impl Server {
     #[inline]
-    pub(super) fn stream_position(&self) -> StreamPosition {
-        StreamPosition {
+    pub(super) fn stream_position(&self) -> ReplPosition {
+        ReplPosition {
             replid: self.replid,
             offset: self.offset,
         }
@@ -26,7 +26,7 @@ impl Server {
 
     /// Checks the invariants at the end of a turn that started at `before`.
     #[inline(always)]
-    pub(super) fn assert_invariants(&self, before: StreamPosition, now: Time) {
+    pub(super) fn assert_invariants(&self, before: ReplPosition, now: Time) {
         // A full resync can lower the offset under the same ID, if the snapshot comes from a
         // replica that lags behind this node.
         if self.replid == before.replid && !self.backlog.starts_at(self.offset) {

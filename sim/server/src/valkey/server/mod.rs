@@ -313,7 +313,7 @@ impl Server {
     }
 
     #[inline(always)]
-    fn finish_turn(&mut self, before: invariants::StreamPosition, turn: &mut Turn<'_>) -> Duration {
+    fn finish_turn(&mut self, before: invariants::ReplPosition, turn: &mut Turn<'_>) -> Duration {
         self.time_events(turn);
         self.before_sleep(turn);
         self.assert_invariants(before, turn.now);

@@ -1,7 +1,7 @@
 //! Cluster state as `CLUSTER NODES`, `SHARDS` and `INFO` report it to real clients
 //! (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c).
 
-use super::membership::Membership;
+use super::membership::PeerStatus;
 use super::node::{BusLinkState, Health};
 use crate::valkey::{Addr, ClusterHealth, HashSlot, NodeId, Server, SlotRange, Turn};
 
@@ -50,7 +50,7 @@ impl Server {
         let cluster = self.cluster.as_ref()?;
         let owned = cluster.owners.ranges();
         let nodes = (0..).map(NodeId).zip(&cluster.nodes);
-        let known = nodes.filter(|(_, node)| node.membership == Membership::Known);
+        let known = nodes.filter(|(_, node)| node.membership == PeerStatus::Known);
         let members = known.map(|(id, node)| {
             let own = owned.iter().filter(|(_, owner)| *owner == id);
             ClusterMember {

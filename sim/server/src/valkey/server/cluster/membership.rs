@@ -10,7 +10,7 @@ use rebound_engine::{Duration, Time};
 
 /// A peer's status in the node table.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Membership {
+pub(super) enum PeerStatus {
     /// Not in the table.
     Unknown,
     /// Known only by its address (`CLUSTER_NODE_HANDSHAKE`), since this time (`ctime`).
@@ -37,7 +37,7 @@ fn handshake_timeout(turn: &Turn<'_>) -> Duration {
 
 impl Cluster {
     pub(super) fn knows(&self, node: NodeId) -> bool {
-        self.node(node).membership == Membership::Known
+        self.node(node).membership == PeerStatus::Known
     }
 
     /// Returns the number of nodes in the table.
@@ -71,7 +71,7 @@ impl Cluster {
     }
 
     fn begin_handshake(&mut self, peer: NodeId, since: Time) {
-        self.node_mut(peer).membership = Membership::Handshake { since };
+        self.node_mut(peer).membership = PeerStatus::Handshake { since };
         self.todo.save_config = true;
     }
 
@@ -92,7 +92,7 @@ impl Cluster {
     ) {
         let now = turn.now;
         let node = self.node_mut(peer);
-        node.membership = Membership::Known;
+        node.membership = PeerStatus::Known;
         node.shard = packet.shard;
         node.pong_received = now;
         node.ping_sent = None;
@@ -116,7 +116,7 @@ impl Cluster {
             return;
         }
         let node = self.node_mut(unknown);
-        node.membership = Membership::Known;
+        node.membership = PeerStatus::Known;
         node.health = health;
         node.failed_at = turn.now;
         self.trace(ClusterEvent::NodeMet { peer: unknown }, turn);
@@ -126,16 +126,16 @@ impl Cluster {
     /// (`clusterNodeCronHandleReconnect`). Returns whether the peer is still in the table.
     pub(super) fn check_handshake(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> bool {
         match self.node(peer).membership {
-            Membership::Unknown => false,
-            Membership::Known => {
+            PeerStatus::Unknown => false,
+            PeerStatus::Known => {
                 self.resend_meet(peer, turn);
                 true
             }
-            Membership::Handshake { since } if turn.now.since(since) > handshake_timeout(turn) => {
+            PeerStatus::Handshake { since } if turn.now.since(since) > handshake_timeout(turn) => {
                 self.del_node(peer, turn);
                 false
             }
-            Membership::Handshake { .. } => true,
+            PeerStatus::Handshake { .. } => true,
         }
     }
 

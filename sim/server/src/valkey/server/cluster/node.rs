@@ -1,6 +1,6 @@
 //! An entry of the node table (`clusterNode`, 8.0.1, cluster_legacy.h).
 
-use super::membership::Membership;
+use super::membership::PeerStatus;
 use super::packet::SlotsId;
 use crate::valkey::{BusMessage, FailureReports, NodeId};
 use rebound_engine::{Duration, Time};
@@ -73,7 +73,7 @@ pub(super) struct ClusterNode {
     pub(super) voted_at: Option<Time>,
     /// `fail_reports`: each reporter with the time of its latest report.
     reports: Vec<(NodeId, Time)>,
-    pub(super) membership: Membership,
+    pub(super) membership: PeerStatus,
     /// `CLUSTER_NODE_MEET`: new links send MEET until the peer replies.
     pub(super) meet_pending: bool,
     /// `meet_sent`
@@ -108,7 +108,7 @@ impl ClusterNode {
             offset: 0,
             voted_at: None,
             reports: Vec::new(),
-            membership: Membership::Known,
+            membership: PeerStatus::Known,
             meet_pending: false,
             meet_sent: Time::ZERO,
             inbound_freed_at: Time::ZERO,
@@ -121,14 +121,14 @@ impl ClusterNode {
     /// Creates the record of a node that left the table at `since`.
     pub(super) fn unknown(node: NodeId, since: Time) -> ClusterNode {
         ClusterNode {
-            membership: Membership::Unknown,
+            membership: PeerStatus::Unknown,
             inbound_freed_at: since,
             ..ClusterNode::new(node)
         }
     }
 
     pub(super) fn is_unknown(&self) -> bool {
-        self.membership == Membership::Unknown
+        self.membership == PeerStatus::Unknown
     }
 
     /// Returns the time since the node's last PONG.

@@ -17,12 +17,12 @@ pub(super) struct SlotTable {
 #[derive(Copy, Clone, Debug, Hash)]
 struct SlotRun {
     first: HashSlot,
-    owner: Option<SlotOwner>,
+    owner: Option<SlotAssignment>,
 }
 
 /// A slot's owner.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct SlotOwner {
+pub(super) struct SlotAssignment {
     pub(super) node: NodeId,
     /// The owner still claims the slot. This is the inverse of `owner_not_claiming_slot`.
     pub(super) claims: bool,
@@ -45,7 +45,7 @@ impl SlotTable {
     pub(super) fn claims_within(
         &self,
         slots: SlotRange,
-    ) -> impl Iterator<Item = (SlotRange, Option<SlotOwner>)> {
+    ) -> impl Iterator<Item = (SlotRange, Option<SlotAssignment>)> {
         let runs = &self.runs[self.index_of(slots.first)..];
         let nexts = runs[1..].iter().map(|run| run.first.0);
         runs.iter()
@@ -75,7 +75,7 @@ impl SlotTable {
         self.runs.partition_point(|run| run.first <= slot) - 1
     }
 
-    fn set(&mut self, slots: SlotRange, owner: Option<SlotOwner>) {
+    fn set(&mut self, slots: SlotRange, owner: Option<SlotAssignment>) {
         let begins_by = |last| move |run: &SlotRun| run.first <= last;
         let from = self.runs.partition_point(|run| run.first < slots.first);
         let until = self.runs.partition_point(begins_by(slots.last));
@@ -108,7 +108,7 @@ impl SlotTable {
     }
 
     #[inline]
-    pub(super) fn owner(&self, slot: HashSlot) -> Option<SlotOwner> {
+    pub(super) fn owner(&self, slot: HashSlot) -> Option<SlotAssignment> {
         self.runs[self.index_of(slot)].owner
     }
 
@@ -147,7 +147,7 @@ impl SlotTable {
 
     /// Returns the slots that `node` owns and still claims.
     pub(super) fn claimed_by(&self, node: NodeId) -> SlotSet {
-        let claimed = Some(SlotOwner { node, claims: true });
+        let claimed = Some(SlotAssignment { node, claims: true });
         let parts = self.claims_within(SlotRange::ALL);
         let of_node = parts.filter(|(_, owner)| *owner == claimed);
         of_node.map(|(slots, _)| slots).collect()
@@ -159,7 +159,7 @@ impl Cluster {
     pub(super) fn add_slots(&mut self, node: NodeId, slots: SlotRange) {
         debug_assert!(self.owners.within(slots).all(|(_, owner)| owner.is_none()));
         self.owners
-            .set(slots, Some(SlotOwner { node, claims: true }));
+            .set(slots, Some(SlotAssignment { node, claims: true }));
         let about = self.node_mut(node);
         let had_none = about.slots == 0;
         about.slots += slots.count();
@@ -192,7 +192,8 @@ impl Cluster {
     /// Records whether `node`, which owns all of `slots`, claims them.
     pub(super) fn set_claimed(&mut self, slots: SlotRange, node: NodeId, claims: bool) {
         debug_assert_eq!(self.owners.of_all(slots), Some(node));
-        self.owners.set(slots, Some(SlotOwner { node, claims }));
+        self.owners
+            .set(slots, Some(SlotAssignment { node, claims }));
     }
 
     /// Returns the ID of a node's slot bitmap, for use in packets.
@@ -272,7 +273,7 @@ mod tests {
             for (one, other, to) in changes {
                 let last = if short { (one + other % 3).min(HASH_SLOTS - 1) } else { other };
                 let slots = SlotRange { first: HashSlot(one.min(last)), last: HashSlot(one.max(last)) };
-                let owner = (to < 3).then_some(SlotOwner { node: NodeId(to / 2), claims: to % 2 == 0 });
+                let owner = (to < 3).then_some(SlotAssignment { node: NodeId(to / 2), claims: to % 2 == 0 });
                 owners.set(slots, owner);
                 slots.iter().for_each(|slot| table[usize::from(slot.0)] = owner);
             }
@@ -282,7 +283,7 @@ mod tests {
             let neighbours = owners.runs.iter().zip(&owners.runs[1..]);
             prop_assert!(neighbours.clone().all(|(one, next)| one.owner != next.owner));
             for node in [NodeId(0), NodeId(1)] {
-                let its = |slot: &HashSlot| table[usize::from(slot.0)].is_some_and(|of: SlotOwner| of.node == node);
+                let its = |slot: &HashSlot| table[usize::from(slot.0)].is_some_and(|of: SlotAssignment| of.node == node);
                 let slots: Vec<_> = SlotRange::ALL.iter().filter(its).collect();
                 prop_assert_eq!(owners.count(node), slots.len() as u32);
                 prop_assert_eq!(owners.slots_of(node).ranges().flat_map(SlotRange::iter).collect::<Vec<_>>(), slots);

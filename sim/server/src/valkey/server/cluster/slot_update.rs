@@ -2,7 +2,7 @@
 //! 8.0.1, cluster_legacy.c).
 
 use super::packet::SlotsId;
-use super::slot_table::{SlotOwner, set_partner};
+use super::slot_table::{SlotAssignment, set_partner};
 use super::{Cluster, ServerAction};
 use crate::valkey::{
     BroadcastPolicy, ClusterEvent, Defect, HASH_SLOTS, HashSlot, NodeId, SlotRange, Turn,
@@ -59,7 +59,7 @@ impl Cluster {
             }
             claimed += range.count();
             let owner = self.owners.owner(range.first);
-            if let Some(SlotOwner { node, claims }) = owner {
+            if let Some(SlotAssignment { node, claims }) = owner {
                 if node == sender {
                     self.set_claimed(range, sender, true);
                     continue;

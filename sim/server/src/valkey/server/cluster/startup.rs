@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::election::Election;
 use super::manual_failover::ManualFailover;
-use super::membership::Membership;
+use super::membership::PeerStatus;
 use super::node::{ClusterNode, Health};
 use super::slot_table::SlotTable;
 use super::{Cluster, ServerView, Todo};
@@ -102,7 +102,7 @@ impl Cluster {
             node.offset = INITIAL_OFFSET;
             let isolated = spec.alone[index] || spec.alone[usize::from(self.me.0)];
             if isolated && index != usize::from(self.me.0) {
-                node.membership = Membership::Unknown;
+                node.membership = PeerStatus::Unknown;
             }
             self.nodes.push(node);
         }
@@ -261,9 +261,9 @@ impl Cluster {
             *node = ClusterNode::new(line.shard);
             node.offset = offset;
             node.membership = if line.known {
-                Membership::Known
+                PeerStatus::Known
             } else {
-                Membership::Unknown
+                PeerStatus::Unknown
             };
             node.replicaof = line.replicaof;
             node.health = line.health;
@@ -285,7 +285,7 @@ impl Cluster {
         self.disk
             .lines
             .extend(self.nodes.iter().map(|node| NodesConfLine {
-                known: node.membership == Membership::Known,
+                known: node.membership == PeerStatus::Known,
                 replicaof: node.replicaof,
                 shard: node.shard,
                 health: node.health,

@@ -2,7 +2,7 @@
 //! cluster_legacy.c:4286).
 
 use super::packet::{Packet, PacketBody};
-use super::slot_table::SlotOwner;
+use super::slot_table::SlotAssignment;
 use super::{BusDirection, Cluster};
 use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, Defect, NodeId, Turn, VoteRefusal};
 
@@ -71,7 +71,7 @@ impl Cluster {
         let claimed = turn.packets.slots(packet.slots).ranges();
         let mut owners = claimed.flat_map(|slots| self.owners.claims_within(slots));
         owners.find_map(|(_, owner)| {
-            let SlotOwner { node, claims } = owner?;
+            let SlotAssignment { node, claims } = owner?;
             let is_later = self.node(node).config_epoch > packet.config_epoch;
             (node != packet.sender && claims && is_later).then_some(node)
         })
