@@ -13,12 +13,13 @@ use rebound_engine::Time;
 pub mod valkey {
     pub use crate::valkey::{
         BaseVersion as Base, BehaviourRule as Rule, BroadcastPolicy as News, BusDirection as Way,
-        CallOutcome as Outcome, ClusterInfo as ClusterSurvey, Dataset as Data,
-        DropCause as Replaced, DroppedWrites as Dropped, ErrorWording as Wording,
+        CallOutcome as Outcome, ClusterInfo as ClusterSurvey, ConfigSetting as Setting,
+        Dataset as Data, DropCause as Replaced, DroppedWrites as Dropped, ErrorWording as Wording,
         HostClock as Clock, InfoFields as Particulars, InfoFieldsId as ParticularsId,
-        InfoFieldsLog as ParticularsLog, ManualFailoverEnd as ManualEnd, RandomSource as Chance,
-        RemedyAxis as Axis, ReplicaInfo as ReplicaSurvey, ReplicationInfo as ReplicationSurvey,
-        ServerEvent as Note, SlotClaim as Claim, StartMode as Start,
+        InfoFieldsLog as ParticularsLog, ManualFailoverEnd as ManualEnd, PeerAction as Relation,
+        RandomSource as Chance, RemedyAxis as Axis, ReplicaInfo as ReplicaSurvey,
+        ReplicationInfo as ReplicationSurvey, ReplicationStatus as Belief, ServerEvent as Note,
+        SlotClaim as Claim, StartMode as Start, WriteEffect as Writes,
     };
 }
 

@@ -446,10 +446,10 @@ pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
 
 /// Returns the checks that can have findings on these real servers, or on the model.
 pub fn judged_checks(real: Option<&RealServersReport>) -> impl Iterator<Item = CheckId> {
-    let left_out = real.map_or(&[CheckId::ServerCrash][..], |real| &real.not_judged);
-    CheckId::ALL
-        .into_iter()
-        .filter(|check| !left_out.contains(check))
+    CheckId::ALL.into_iter().filter(move |check| match real {
+        Some(real) => !real.not_judged.contains(check),
+        None => !check.needs_real_servers(),
+    })
 }
 
 /// Returns the row that names the checks left out on real servers. It is empty for the model.

@@ -1,8 +1,8 @@
 //! Trace events of a server: gate verdicts, role changes, cluster events and process events.
 
 use crate::valkey::{
-    Addr, Belief, CommandKind, ErrorKind, FailoverState, Gate, LinkState, MessageId, MigrationStep,
-    NodeId, ReplId, Reply, Role, SlotRange, WriteId,
+    Addr, CommandKind, ErrorKind, FailoverState, Gate, LinkState, MessageId, MigrationStep, NodeId,
+    ReplId, ReplicationStatus, Reply, Role, SlotRange, WriteId,
 };
 use rebound_engine::{Duration, hashed};
 use rebound_net::HostId;
@@ -506,7 +506,7 @@ pub enum ServerEvent {
         /// The gates' decision.
         verdict: GateVerdict,
         /// The node's role, failover state and link state at that time.
-        belief: Belief,
+        belief: ReplicationStatus,
     },
     /// Postponed commands are released to run again.
     Released {

@@ -38,14 +38,14 @@ pub use hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
 pub use info_fields::{InfoFields, InfoFieldsId, InfoFieldsLog, NodeSet};
 pub use protocol::codec;
 pub use protocol::command::{
-    CallId, ClientType, ClusterFailover, Command, CommandKind, Flags, PauseKind, Relation, SetSlot,
-    Shutdown, UnblockReason, Writes,
+    CallId, ClientType, ClusterFailover, Command, CommandKind, Flags, PauseKind, PeerAction,
+    SetSlot, Shutdown, UnblockReason, WriteEffect,
 };
-pub use protocol::config::{Config, Parameter, Persistence, Setting};
+pub use protocol::config::{Config, ConfigSetting, Parameter, Persistence};
 pub use protocol::error::ErrorKind;
 pub use protocol::message::{
-    Belief, BusKind, BusMessage, Elements, Encoding, FailoverState, LinkState, Message, PacketId,
-    Reply, Request, Role, Tag, TopologyId, WriteId,
+    BusKind, BusMessage, Elements, Encoding, FailoverState, LinkState, Message, PacketId,
+    ReplicationStatus, Reply, Request, Role, Tag, TopologyId, WriteId,
 };
 pub use redirect::{Redirect, RedirectKind};
 pub use replication::{MessageId, Offset, ReplId, ReplOp, SnapshotId, StreamEntry};

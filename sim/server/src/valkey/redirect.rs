@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::valkey::{Addr, Belief, Epoch, HashSlot};
+use crate::valkey::{Addr, Epoch, HashSlot, ReplicationStatus};
 use rebound_engine::hashed;
 
 /// The kind of redirect error.
@@ -55,14 +55,14 @@ pub struct Redirect {
     /// The epoch that orders redirects, under the remedy `epoch-redirect`.
     pub epoch: Option<Epoch>,
     /// The sender's role, failover state and link state.
-    pub belief: Belief,
+    pub belief: ReplicationStatus,
 }
 
 hashed!(struct Redirect { to, belief, kind, epoch });
 
 impl Redirect {
     /// Creates a redirect without an epoch.
-    pub const fn new(kind: RedirectKind, to: Addr, belief: Belief) -> Redirect {
+    pub const fn new(kind: RedirectKind, to: Addr, belief: ReplicationStatus) -> Redirect {
         Redirect {
             kind,
             to,

@@ -53,31 +53,15 @@ fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (S
                 (StoryKind::Handshake, true)
             }
         }
-        Message::Reply { reply, .. } => match reply {
-            Reply::Continue { .. }
-            | Reply::FullResync { .. }
-            | Reply::DualChannelSync
-            | Reply::Error(_) => (StoryKind::Handshake, to_unlinked),
-            Reply::NewLine => (StoryKind::Message, false),
-            Reply::Ok
-            | Reply::Pong
-            | Reply::Queued
-            | Reply::Nil
-            | Reply::Int(_)
-            | Reply::Value(_)
-            | Reply::Array(_)
-            | Reply::Elements(_)
-            | Reply::Subscribed
-            | Reply::Published(_)
-            | Reply::Redirect(_)
-            | Reply::Info { .. }
-            | Reply::Topology(_)
-            | Reply::Reset
-            | Reply::ConfigEpoch { .. }
-            | Reply::Encoding(_)
-            | Reply::Sentinel(_)
-            | Reply::Module(_) => (StoryKind::Handshake, true),
-        },
+        Message::Reply { reply, .. } => {
+            if reply == Reply::NewLine {
+                (StoryKind::Message, false)
+            } else if reply.accepts_psync() || matches!(reply, Reply::Error(_)) {
+                (StoryKind::Handshake, to_unlinked)
+            } else {
+                (StoryKind::Handshake, true)
+            }
+        }
         Message::Bytes { .. } => (StoryKind::Message, false),
         Message::Snapshot(_) => (StoryKind::Handshake, to_unlinked),
         Message::Stream(entry) => match entry.op {

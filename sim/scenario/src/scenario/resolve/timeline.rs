@@ -262,6 +262,7 @@ impl DurationSource {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one arm for each action")]
 fn action(
     path: &str,
     act: &ActionSpec,

@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use super::A;
 use crate::sentinel::*;
 use crate::valkey::{
-    Addr, AddressBook, Belief, Command, CommandKind, ErrorKind, FailoverState, InfoFields,
-    InfoFieldsLog, LinkState, MessageId, NodeSet, Reply, Role, Tag,
+    Addr, AddressBook, Command, CommandKind, ErrorKind, FailoverState, InfoFields, InfoFieldsLog,
+    LinkState, MessageId, NodeSet, ReplicationStatus, Reply, Role, Tag,
 };
 use rebound_engine::{Chooser, StreamId};
 
@@ -213,7 +213,7 @@ impl Harness {
             }
         }
         Reply::Info {
-            belief: Belief {
+            belief: ReplicationStatus {
                 role,
                 failover,
                 link,

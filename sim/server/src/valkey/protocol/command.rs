@@ -2,7 +2,7 @@
 
 use rebound_engine::hashed;
 
-use super::config::Setting;
+use super::config::ConfigSetting;
 use super::error::ErrorKind;
 use super::message::WriteId;
 use crate::valkey::sentinel_messages::{HelloId, SentinelQuery};
@@ -169,7 +169,7 @@ pub enum Command {
     /// `SHUTDOWN ABORT`
     ShutdownAbort,
     /// `CONFIG SET parameter value`
-    ConfigSet(Setting),
+    ConfigSet(ConfigSetting),
     /// `CLUSTER MIGRATESLOTS SLOTSRANGE first last NODE node` (9.0)
     ClusterMigrateSlots(SlotRange, NodeId),
     /// `CLUSTER CANCELSLOTMIGRATIONS` (9.0)
@@ -179,7 +179,7 @@ pub enum Command {
     /// `CLUSTER BUMPEPOCH`
     ClusterBumpEpoch,
     /// `CLUSTER MEET`, `CLUSTER FORGET` or `CLUSTER REPLICATE`
-    ClusterPeer(Relation, NodeId),
+    ClusterPeer(PeerAction, NodeId),
     /// `PUBLISH __sentinel__:hello …`, from a Sentinel.
     Hello(HelloId),
     /// `SENTINEL …`, to a Sentinel.
@@ -351,9 +351,9 @@ impl Command {
                 CommandParts::of(Kind::ClusterCancelSlotMigrations)
             }
             Command::ClusterBumpEpoch => CommandParts::of(Kind::ClusterBumpEpoch),
-            Command::ClusterPeer(Relation::Meet, _) => CommandParts::of(Kind::ClusterMeet),
-            Command::ClusterPeer(Relation::Forget, _) => CommandParts::of(Kind::ClusterForget),
-            Command::ClusterPeer(Relation::Replicate, _) => {
+            Command::ClusterPeer(PeerAction::Meet, _) => CommandParts::of(Kind::ClusterMeet),
+            Command::ClusterPeer(PeerAction::Forget, _) => CommandParts::of(Kind::ClusterForget),
+            Command::ClusterPeer(PeerAction::Replicate, _) => {
                 CommandParts::of(Kind::ClusterReplicate)
             }
             Command::ClusterSyncSlots(_) => CommandParts::of(Kind::ClusterSyncSlots),
@@ -469,7 +469,7 @@ impl Flags {
 
 /// The effect of a command on its key.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Writes {
+pub enum WriteEffect {
     /// It writes no value.
     Nothing,
     /// It sets the value.
@@ -487,7 +487,7 @@ pub enum Writes {
 struct CommandSpec {
     name: &'static str,
     flags: Flags,
-    writes: Writes,
+    writes: WriteEffect,
 }
 
 /// Defines [`CommandKind`] together with its table, so that every command has a row.
@@ -513,7 +513,7 @@ macro_rules! command_table {
             $(CommandSpec {
                 name: $name,
                 flags: Flags::NONE$(.with(Flags::$flag))*,
-                writes: Writes::$writes,
+                writes: WriteEffect::$writes,
             },)*
         ];
     };
@@ -656,7 +656,7 @@ impl CommandKind {
     }
 
     /// Returns the command's effect on its key.
-    pub const fn writes(self) -> Writes {
+    pub const fn writes(self) -> WriteEffect {
         self.spec().writes
     }
 }
@@ -739,7 +739,7 @@ hashed!(
 
 /// A `CLUSTER` subcommand whose argument is another node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Relation {
+pub enum PeerAction {
     /// `MEET`: adds the node to the cluster.
     Meet,
     /// `FORGET`: removes the node from the node table.
@@ -749,7 +749,7 @@ pub enum Relation {
 }
 
 hashed!(
-    enum Relation {
+    enum PeerAction {
         Meet,
         Forget,
         Replicate,
@@ -849,7 +849,7 @@ mod tests {
             pop,
         ] {
             assert_eq!(command.write(), Some(write), "{command:?}");
-            assert_ne!(command.kind().writes(), Writes::Nothing, "{command:?}");
+            assert_ne!(command.kind().writes(), WriteEffect::Nothing, "{command:?}");
         }
         for script in [Script::Get, Script::NoWritesGet, Script::FunctionRoGet] {
             assert_eq!(Command::Script(script, 1).write(), None, "{script:?}");
@@ -870,11 +870,11 @@ mod tests {
             .iter()
             .filter(|kind| **kind != CommandKind::Exec)
         {
-            if kind.writes() != Writes::Nothing {
+            if kind.writes() != WriteEffect::Nothing {
                 assert!(kind.flags().any(held), "{}", kind.name());
             }
             if kind.flags().any(Flags::WRITE) {
-                assert_ne!(kind.writes(), Writes::Nothing, "{}", kind.name());
+                assert_ne!(kind.writes(), WriteEffect::Nothing, "{}", kind.name());
             }
             assert!(
                 !(kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ)),

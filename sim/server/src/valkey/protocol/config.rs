@@ -237,7 +237,7 @@ macro_rules! parameters {
             }
         }
 
-        impl Setting {
+        impl ConfigSetting {
             /// Stores the value in `config`.
             pub fn apply(self, config: &mut Config) {
                 match self.parameter {
@@ -317,21 +317,21 @@ impl Parameter {
 
 /// A parameter and its new value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Setting {
+pub struct ConfigSetting {
     /// The parameter.
     pub parameter: Parameter,
     /// In the unit of `valkey.conf`; 1 for `yes`.
     value: u32,
 }
 
-hashed!(struct Setting { parameter, value });
+hashed!(struct ConfigSetting { parameter, value });
 
-impl Setting {
+impl ConfigSetting {
     /// Parses a value as `CONFIG SET` does.
     ///
     /// # Errors
     /// A description of the valid values.
-    pub fn read(parameter: Parameter, text: &str) -> Result<Setting, String> {
+    pub fn read(parameter: Parameter, text: &str) -> Result<ConfigSetting, String> {
         let syntax = parameter.syntax();
         let number = |text: &str, unit: u32| {
             let number: u32 = text.parse().ok()?;
@@ -364,7 +364,7 @@ impl Setting {
             Syntax::Bytes(_) => "bytes, such as 16384 or 1mb, below 4gb".to_owned(),
         };
         value
-            .map(|value| Setting { parameter, value })
+            .map(|value| ConfigSetting { parameter, value })
             .ok_or_else(expected)
     }
 
@@ -382,7 +382,7 @@ mod tests {
     fn a_value_is_read_and_written_as_in_the_configuration_file() {
         let mut config = Config::default();
         let mut set = |parameter, text: &str| {
-            let setting = Setting::read(parameter, text).expect("a value");
+            let setting = ConfigSetting::read(parameter, text).expect("a value");
             setting.apply(&mut config);
             setting.text()
         };
@@ -412,7 +412,7 @@ mod tests {
         for parameter in Parameter::ALL {
             let changed = ["0", "1", "77", "yes", "no"].iter().any(|text| {
                 let mut config = Config::default();
-                if let Ok(setting) = Setting::read(*parameter, text) {
+                if let Ok(setting) = ConfigSetting::read(*parameter, text) {
                     setting.apply(&mut config);
                 }
                 config != Config::default()
@@ -433,7 +433,10 @@ mod tests {
                 "bytes, such as 16384 or 1mb, below 4gb",
             ),
         ] {
-            assert_eq!(Setting::read(parameter, text), Err(expected.to_owned()));
+            assert_eq!(
+                ConfigSetting::read(parameter, text),
+                Err(expected.to_owned())
+            );
         }
     }
 }

@@ -111,7 +111,7 @@ hashed!(struct Request { tag, command });
 /// A node's own view of its role, failover and link. A redirect carries it so that a finding can
 /// explain the redirect; clients ignore it.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Belief {
+pub struct ReplicationStatus {
     /// The role.
     pub role: Role,
     /// The state of a `FAILOVER` on this node.
@@ -120,10 +120,10 @@ pub struct Belief {
     pub link: LinkState,
 }
 
-hashed!(struct Belief { role, failover, link });
+hashed!(struct ReplicationStatus { role, failover, link });
 
 /// `replica, failover-in-progress, link down`
-impl fmt::Display for Belief {
+impl fmt::Display for ReplicationStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.role.name())?;
         if self.failover != FailoverState::NoFailover {
@@ -262,7 +262,7 @@ pub enum Reply {
     /// `INFO replication` or `ROLE`.
     Info {
         /// The role, failover state and link state.
-        belief: Belief,
+        belief: ReplicationStatus,
         /// The primary, if it is a replica.
         primary: Option<Addr>,
         /// Its replication offset.

@@ -2,7 +2,7 @@
 
 use super::primary_link::ReplState;
 use super::{Server, Turn};
-use crate::valkey::{Addr, Belief, InfoFields, LinkState, NodeSet, Reply};
+use crate::valkey::{Addr, InfoFields, LinkState, NodeSet, ReplicationStatus, Reply};
 use rebound_engine::Calm;
 
 /// `run_id`. Real ones are 40 random hex digits. Here the upper half is random and the lower half
@@ -16,7 +16,7 @@ pub struct ReplicationInfo {
     /// `run_id`
     pub run_id: u32,
     /// The role, failover state and link state.
-    pub belief: Belief,
+    pub belief: ReplicationStatus,
     /// The link state as `ROLE` spells it.
     pub link: &'static str,
     /// `master_link_down_since_seconds`

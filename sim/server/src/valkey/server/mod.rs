@@ -55,9 +55,9 @@ use self::target_holds::Hold;
 use self::wait_queue::{BlockedQueue, WaitQueue};
 use crate::valkey::pause::{PauseEffect, PausePurpose, PauseTable, PausedActions};
 use crate::valkey::{
-    Addr, Belief, Command, Config, Dataset, DroppedWrites, Epoch, FailoverEnd, FailoverState,
-    LinkState, Message, NodeId, ReplId, Reply, Request, Role, ServerEvent, SlotClaim, StreamEntry,
-    Tag,
+    Addr, Command, Config, Dataset, DroppedWrites, Epoch, FailoverEnd, FailoverState, LinkState,
+    Message, NodeId, ReplId, ReplicationStatus, Reply, Request, Role, ServerEvent, SlotClaim,
+    StreamEntry, Tag,
 };
 use rebound_engine::{Duration, Time, memory, prefetch};
 use rebound_net::HostId;
@@ -521,8 +521,8 @@ impl Server {
 
     /// Returns the node's role, failover state and link state.
     #[inline]
-    pub fn replication_status(&self) -> Belief {
-        Belief {
+    pub fn replication_status(&self) -> ReplicationStatus {
+        ReplicationStatus {
             role: if self.primary.is_some() {
                 Role::Replica
             } else {

@@ -7,9 +7,9 @@
 use std::collections::BTreeMap;
 
 use super::command::{
-    ClientType, ClusterFailover, Command, PauseKind, Relation, SetSlot, Shutdown, UnblockReason,
+    ClientType, ClusterFailover, Command, PauseKind, PeerAction, SetSlot, Shutdown, UnblockReason,
 };
-use super::config::{Parameter, Setting};
+use super::config::{ConfigSetting, Parameter};
 use super::error::ErrorKind;
 use super::message::WriteId;
 use crate::text::{hint, no_such, quoted};
@@ -204,9 +204,11 @@ impl CommandParser<'_> {
             ("CLUSTER CANCELSLOTMIGRATIONS", []) => Command::ClusterCancelSlotMigrations,
             ("CLUSTER BUMPEPOCH", []) => Command::ClusterBumpEpoch,
             ("CLUSTER MEET", [host, port]) => self.meet(host, port)?,
-            ("CLUSTER FORGET", [node]) => Command::ClusterPeer(Relation::Forget, self.node(node)?),
+            ("CLUSTER FORGET", [node]) => {
+                Command::ClusterPeer(PeerAction::Forget, self.node(node)?)
+            }
             ("CLUSTER REPLICATE", [node]) => {
-                Command::ClusterPeer(Relation::Replicate, self.node(node)?)
+                Command::ClusterPeer(PeerAction::Replicate, self.node(node)?)
             }
             (upper, _) if recorded => self.recorded_only(upper, arguments)?,
             (_, _) => return Err(usage(name)),
@@ -349,7 +351,7 @@ impl CommandParser<'_> {
                 "CLUSTER MEET with port {port}: expected {own}, where {host} listens"
             ));
         }
-        Ok(Command::ClusterPeer(Relation::Meet, node))
+        Ok(Command::ClusterPeer(PeerAction::Meet, node))
     }
 
     /// Parses the migration of one range to one node. Valkey accepts several of both.
@@ -407,7 +409,7 @@ fn config_set(name: &str, value: &str) -> Result<Command, String> {
         .map(|key| (key.name(), *key))
         .collect();
     let parameter = keyword("parameter", "parameters", name, &known)?;
-    let setting = Setting::read(parameter, value);
+    let setting = ConfigSetting::read(parameter, value);
     setting.map(Command::ConfigSet).map_err(|expected| {
         let (name, value) = (parameter.name(), quoted(value));
         format!("{value} is not a valid value for {name}: expected {expected}")
@@ -602,6 +604,7 @@ pub fn encode(
 ///
 /// # Errors
 /// If a client cannot send the command to a real server. No token is emitted then.
+#[expect(clippy::too_many_lines, reason = "one arm for each command")]
 pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result<(), EncodeError> {
     use CommandToken::{Address, Channel, Filler, Key, Keywords, Node, Number, Value};
     let name = Keywords(command.kind().name());
@@ -710,7 +713,9 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
             out(&[name, Keywords("SLOTSRANGE"), first, last]);
             out(&[Keywords("NODE"), Node(target)]);
         }
-        Command::ClusterPeer(Relation::Meet, node) => out(&[name, Address(AddressBook::of(node))]),
+        Command::ClusterPeer(PeerAction::Meet, node) => {
+            out(&[name, Address(AddressBook::of(node))])
+        }
         Command::ClusterPeer(_, node) => out(&[name, Node(node)]),
         Command::Sentinel(SentinelQuery::PrimaryAddress) => {
             out(&[name, Keywords("GET-MASTER-ADDR-BY-NAME"), Filler(MONITORED)]);

@@ -83,7 +83,7 @@ fn other_commands_are_parsed() {
         ("config rewrite", Command::ConfigRewrite),
         (
             "config set Repl-Timeout 5",
-            Command::ConfigSet(Setting::read(Parameter::ReplTimeout, "5").expect("seconds")),
+            Command::ConfigSet(ConfigSetting::read(Parameter::ReplTimeout, "5").expect("seconds")),
         ),
         ("SLAVEOF NO ONE", Command::ReplicaOf(None)),
         ("  MULTI  ", Command::Multi),

@@ -7,7 +7,7 @@ use super::slot_table::set_partner;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
     Addr, ClusterFailover, ConnSlot, DropCause, DroppedWrites, ErrorKind, HashSlot, NodeId,
-    Relation, ReplOp, Reply, Server, SetSlot, TopologyId, TopologyRange, Turn, WriteId,
+    PeerAction, ReplOp, Reply, Server, SetSlot, TopologyId, TopologyRange, Turn, WriteId,
 };
 use rebound_engine::Time;
 
@@ -71,15 +71,15 @@ impl Server {
     /// `CLUSTER MEET`, `CLUSTER FORGET` and `CLUSTER REPLICATE`
     pub(in crate::valkey::server) fn cluster_peer_command(
         &mut self,
-        how: Relation,
+        how: PeerAction,
         peer: NodeId,
         turn: &mut Turn<'_>,
     ) -> Reply {
         let has_keys = self.data.keys().next().is_some();
         self.cluster_command(turn, |cluster, turn| match how {
-            Relation::Meet => Ok(cluster.meet_command(peer, turn)),
-            Relation::Forget => cluster.forget_command(peer, turn),
-            Relation::Replicate => cluster.replicate_command(peer, has_keys, turn),
+            PeerAction::Meet => Ok(cluster.meet_command(peer, turn)),
+            PeerAction::Forget => cluster.forget_command(peer, turn),
+            PeerAction::Replicate => cluster.replicate_command(peer, has_keys, turn),
         })
     }
 
