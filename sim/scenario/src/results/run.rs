@@ -82,7 +82,7 @@ pub struct RunReport {
     /// The outcome of each timeline step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<StepReport>,
-    /// Where a budget stopped the run. Missing if the run reached its end.
+    /// The point at which a budget stopped the run. Missing if the run reached its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<BudgetStop>,
     /// The checks that are on by default and that the scenario turns off.

@@ -37,7 +37,7 @@ pub struct StepReport {
     pub index: usize,
     /// The step's action, such as `FAILOVER TO new 6379 on old`.
     pub action: Arc<str>,
-    /// Whether the scenario allows the step to fail.
+    /// True if the scenario allows the step to fail.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_fail: bool,
     /// The outcome.

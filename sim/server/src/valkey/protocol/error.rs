@@ -237,7 +237,7 @@ errors! {
     UnknownCommand = "-ERR unknown command",
     /// A real client's command has too few arguments or too many. (The real text names it.)
     Arity = "-ERR wrong number of arguments",
-    /// What a real client reads before its connection is closed, above `maxclients`.
+    /// Sent to a real client before its connection is closed for exceeding `maxclients`.
     MaxClients = "-ERR max number of clients reached",
     /// An error of a real server that the model has no text for.
     Other = "-ERR (an error that the model does not know)",
