@@ -11,7 +11,9 @@ use crate::commands::{
     merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep, tui,
 };
 use crate::exit::{Exit, Failure};
-use crate::output::{Format, GlobalOptions, ignore_broken_pipe, print_message, print_multiline};
+use crate::output::{
+    GlobalOptions, OutputFormat, ignore_broken_pipe, print_message, print_multiline,
+};
 
 /// A deterministic simulator of Valkey failovers
 #[derive(Parser)]
@@ -28,6 +30,8 @@ pub struct Cli {
     pub global: GlobalOptions,
     #[command(subcommand)]
     pub command: Command,
+    #[arg(skip)]
+    command_name: String,
 }
 
 /// A subcommand with its arguments.
@@ -79,70 +83,21 @@ pub enum Command {
     Man(man::Arguments),
 }
 
-impl Command {
-    /// Returns the name on the command line.
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Command::Run(_) => "run",
-            Command::Sweep(_) => "sweep",
-            Command::Compare(_) => "compare",
-            Command::Merge(_) => "merge",
-            Command::Replay(_) => "replay",
-            Command::Shrink(_) => "shrink",
-            Command::Cause(_) => "cause",
-            Command::Bisect(_) => "bisect",
-            Command::Explore(_) => "explore",
-            Command::Mutate(_) => "mutate",
-            Command::Report(_) => "report",
-            Command::Tui(_) => "tui",
-            Command::Check(_) => "check",
-            Command::CheckHistory(_) => "check-history",
-            Command::Conform(_) => "conform",
-            Command::Serve(_) => "serve",
-            Command::Scenarios(_) => "scenarios",
-            Command::Behaviours(_) => "behaviours",
-            Command::Policies(_) => "policies",
-            Command::Schema(_) => "schema",
-            Command::Completions(_) => "completions",
-            Command::Man(_) => "man",
-        }
-    }
-
-    /// Checks that the command supports `--format`.
-    pub fn check_format(&self, format: Format) -> Result<(), Failure> {
-        let name = match format {
-            Format::Text | Format::Json => return Ok(()),
-            Format::Mermaid => "mermaid",
-            Format::Svg => "svg",
+impl Cli {
+    /// Checks that the subcommand supports `--format`.
+    pub fn check_format(&self) -> Result<(), Failure> {
+        let format = match self.global.format {
+            OutputFormat::Text | OutputFormat::Json => return Ok(()),
+            OutputFormat::Mermaid => "mermaid",
+            OutputFormat::Svg => "svg",
         };
-        match self {
-            Command::Replay(_) => Ok(()),
-            Command::Run(_)
-            | Command::Sweep(_)
-            | Command::Compare(_)
-            | Command::Merge(_)
-            | Command::Bisect(_)
-            | Command::Mutate(_)
-            | Command::Man(_)
-            | Command::Shrink(_)
-            | Command::Cause(_)
-            | Command::Explore(_)
-            | Command::Report(_)
-            | Command::Tui(_)
-            | Command::Check(_)
-            | Command::CheckHistory(_)
-            | Command::Conform(_)
-            | Command::Serve(_)
-            | Command::Scenarios(_)
-            | Command::Behaviours(_)
-            | Command::Policies(_)
-            | Command::Schema(_)
-            | Command::Completions(_) => Err(Failure::usage(format!(
-                "`rebound {}` has no --format {name}, only text and json: `rebound replay` \
-                 draws runs",
-                self.name()
-            ))),
+        if matches!(self.command, Command::Replay(_)) {
+            return Ok(());
         }
+        Err(Failure::usage(format!(
+            "`rebound {}` has no --format {format}, only text and json: `rebound replay` draws runs",
+            self.command_name
+        )))
     }
 }
 
@@ -172,7 +127,12 @@ pub fn command() -> clap::Command {
 /// code.
 pub fn parse() -> Result<Cli, ExitCode> {
     let matches = command().try_get_matches();
-    let cli = matches.and_then(|matches| Cli::from_arg_matches(&matches));
+    let cli = matches.and_then(|matches| {
+        Ok(Cli {
+            command_name: matches.subcommand_name().unwrap_or_default().to_owned(),
+            ..Cli::from_arg_matches(&matches)?
+        })
+    });
     cli.map_err(|error| {
         let text = render_error(&error);
         if error.use_stderr() {

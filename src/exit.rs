@@ -5,8 +5,9 @@ use std::process::ExitCode;
 use rebound_batch::Error;
 use rebound_batch::files::FileError;
 use rebound_batch::guard::Panic;
+use rebound_batch::verify::mismatch;
 use rebound_conform::live::LiveError;
-use rebound_sim::results::Verdict;
+use rebound_sim::results::{RunReport, Verdict};
 
 /// The exit codes. They are part of the interface: scripts and CI rely on them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -86,6 +87,18 @@ impl Failure {
             message: message.into(),
         }
     }
+}
+
+/// Checks that two runs of `seed` gave the same report.
+pub fn check_identical(seed: u64, first: &RunReport, second: &RunReport) -> Result<(), Failure> {
+    if first == second {
+        return Ok(());
+    }
+    Err(Failure::nondeterminism(mismatch(
+        seed,
+        &first.trace_hash,
+        &second.trace_hash,
+    )))
 }
 
 impl From<LiveError> for Failure {

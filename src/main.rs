@@ -14,7 +14,7 @@ mod render;
 
 use std::process::ExitCode;
 
-use cli::{Cli, Command};
+use cli::Command;
 use exit::{Exit, Failure};
 use output::{Output, print_message};
 
@@ -22,17 +22,18 @@ fn main() -> ExitCode {
     if let Some(code) = rebound_conform::live::become_server::if_asked(print_message) {
         return code.into();
     }
-    let Cli { global, command } = match cli::parse() {
+    let cli = match cli::parse() {
         Ok(cli) => cli,
         Err(code) => return code,
     };
     panic::install_hook();
-    let mut out = Output::new(&global);
+    let mut out = Output::new(&cli.global);
+    let git_bisect = cli.global.git_bisect;
     let outcome = panic::catch(
         || "outside of any run".to_owned(),
         || {
-            command.check_format(global.format)?;
-            dispatch(command, &mut out)
+            cli.check_format()?;
+            dispatch(cli.command, &mut out)
         },
     )
     .and_then(|outcome| outcome);
@@ -45,7 +46,7 @@ fn main() -> ExitCode {
             failure.exit
         }
     };
-    if global.git_bisect {
+    if git_bisect {
         exit.for_git_bisect()
     } else {
         exit.into()

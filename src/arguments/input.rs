@@ -12,7 +12,7 @@ use crate::arguments::session;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
-use crate::render::report::{Document, Kind};
+use crate::render::report::{Document, DocumentKind};
 
 /// Rebound's other JSON formats, each with a description for error messages.
 const OTHER_SCHEMAS: [(&str, &str); 10] = [
@@ -159,7 +159,7 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
         None => (schema, None),
     };
-    let kind = Kind::ALL.into_iter().find(|kind| {
+    let kind = DocumentKind::ALL.into_iter().find(|kind| {
         kind.schema()
             .rsplit_once('/')
             .is_some_and(|(known, _)| known == stem)
@@ -195,25 +195,25 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         };
         return Err(format!("is {what}, schema {shown:?}: {EXPECTED}{hint}"));
     }
-    let names = Kind::ALL.map(Kind::schema);
+    let names = DocumentKind::ALL.map(DocumentKind::schema);
     let near =
         nearest(schema, &names).map_or(String::new(), |near| format!(" (nearest: {near:?})"));
     Err(format!("has schema {shown:?}{near}: {EXPECTED}"))
 }
 
-fn parse(bytes: &[u8], kind: Kind) -> Result<Document, String> {
+fn parse(bytes: &[u8], kind: DocumentKind) -> Result<Document, String> {
     Ok(match kind {
-        Kind::Run => Document::Run(Box::new(RunPageData {
+        DocumentKind::Run => Document::Run(Box::new(RunPageData {
             report: deserialize(bytes, kind)?,
             details: Err("only the run's report is known.".to_owned()),
             cause: None,
         })),
-        Kind::Sweep => Document::Sweep(Box::new(match strip_timing(bytes) {
+        DocumentKind::Sweep => Document::Sweep(Box::new(match strip_timing(bytes) {
             None => deserialize(bytes, kind)?,
             Some(bytes) => deserialize(&bytes, kind)?,
         })),
-        Kind::Compare => Document::Compare(Box::new(deserialize(bytes, kind)?)),
-        Kind::Check => Document::Check(Box::new(deserialize(bytes, kind)?)),
+        DocumentKind::Compare => Document::Compare(Box::new(deserialize(bytes, kind)?)),
+        DocumentKind::Check => Document::Check(Box::new(deserialize(bytes, kind)?)),
     })
 }
 
@@ -227,7 +227,7 @@ fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
     serde_json::to_vec(&report).ok()
 }
 
-fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: Kind) -> Result<T, String> {
+fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: DocumentKind) -> Result<T, String> {
     serde_json::from_slice(bytes).map_err(|error: serde_json::Error| {
         format!(
             "is not a valid {:?} document: {} (line {}, column {})",

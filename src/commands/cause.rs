@@ -12,7 +12,7 @@ use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::text::format::{instant, row, wrap};
-use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::table::TextTable;
 
 /// Arguments of `rebound cause`.

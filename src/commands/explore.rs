@@ -29,13 +29,13 @@ pub struct Arguments {
     /// Commands per client [default: as many as --states allows]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=8))]
     commands: Option<u8>,
-    /// How many connections may break
+    /// Number of connections that may break
     #[arg(long, value_name = "N", default_value_t = 0)]
     losses: u8,
-    /// How many processes may crash and restart
+    /// Number of processes that may crash and restart
     #[arg(long, value_name = "N", default_value_t = 0)]
     crashes: u8,
-    /// How many timers may fire while a message is in flight
+    /// Number of timers that may fire while a message is in flight
     #[arg(long, value_name = "N", default_value_t = 0)]
     waits: u8,
     /// Only this check

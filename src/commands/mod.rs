@@ -1,4 +1,4 @@
-//! The subcommands. Each reads its arguments, calls the libraries and hands the result to a renderer.
+//! The subcommands. Each reads its arguments, calls the libraries and renders the result.
 
 pub mod behaviours;
 pub mod bisect;

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::wrap;
-use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
 
 /// Arguments of `rebound policies`.

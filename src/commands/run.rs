@@ -14,12 +14,12 @@ use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    Figures, about, chain, figure_rows, grouped, instant, not_judged_row, row, unvalidated_row,
+    Figures, affected, chain, figure_rows, grouped, instant, not_judged_row, row, unvalidated_row,
     verdict, wrapped_row,
 };
 use crate::render::text::latency;
 use crate::render::text::summary::warnings;
-use crate::render::text::summary::{Answer, Layout, paragraph};
+use crate::render::text::summary::{Opening, ScreenLayout, paragraph};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -166,7 +166,7 @@ const MAX_LINES: usize = 40;
 
 /// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
 pub fn text(out: &Output, report: &RunReport, context: &RunText<'_>) -> String {
-    let mut layout = Layout::default();
+    let mut layout = ScreenLayout::default();
     layout.required(format!(
         "{} under {}, seed {}: {}\n",
         report.scenario,
@@ -177,7 +177,7 @@ pub fn text(out: &Output, report: &RunReport, context: &RunText<'_>) -> String {
     if !out.quiet() {
         add_body(&mut layout, out, report, context);
     } else if report.verdict == Verdict::Inconclusive {
-        let caveats = Answer::of_run(report).caveats;
+        let caveats = Opening::of_run(report).caveats;
         layout.required(
             caveats
                 .first()
@@ -191,10 +191,10 @@ pub fn text(out: &Output, report: &RunReport, context: &RunText<'_>) -> String {
     layout.fit(if out.verbose() { usize::MAX } else { MAX_LINES })
 }
 
-fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &RunText<'_>) {
-    let answer = Answer::of_run(report);
+fn add_body(layout: &mut ScreenLayout, out: &Output, report: &RunReport, context: &RunText<'_>) {
+    let opening = Opening::of_run(report);
     layout.required(
-        answer
+        opening
             .paragraphs()
             .map(|it| paragraph(it, ""))
             .collect::<String>(),
@@ -248,9 +248,9 @@ fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Run
 }
 
 /// Adds the worst finding of the most important cause, and a line for the other checks.
-fn add_causes(layout: &mut Layout, out: &Output, report: &RunReport) {
+fn add_causes(layout: &mut ScreenLayout, out: &Output, report: &RunReport) {
     let mut causes = report.by_cause();
-    // The answer has already said that the run is incomplete.
+    // The opening has already said that the run is incomplete.
     causes.retain(|group| group.findings[0].check != CheckId::BudgetExceeded);
     let Some((main, others)) = causes.split_first() else {
         return;
@@ -356,7 +356,7 @@ fn findings(out: &Output, report: &RunReport) -> String {
 
 /// Returns a finding's heading and its explanation, after a blank line.
 pub fn explain(out: &Output, finding: &Finding) -> String {
-    let who: String = about(finding).map(|part| format!(", {part}")).collect();
+    let who: String = affected(finding).map(|part| format!(", {part}")).collect();
     format!(
         "\n{} at {}{who}\n{}",
         out.paint(Style::Bold, finding.check.name()),

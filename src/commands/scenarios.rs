@@ -10,7 +10,7 @@ use crate::exit::{Exit, Failure};
 use crate::library::BuiltIn;
 use crate::output::{Output, Style};
 use crate::render::text::format::wrap;
-use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
@@ -39,7 +39,7 @@ struct ScenarioEntry {
     /// The name by which commands accept it.
     name: &'static str,
     /// The heading under which it is listed.
-    topic: Topic,
+    topic: ScenarioTopic,
     /// The scenario's `description` field.
     description: String,
 }
@@ -47,7 +47,8 @@ struct ScenarioEntry {
 /// The subject of a scenario, derived from its topology and timeline.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-enum Topic {
+#[schemars(rename = "Topic")]
+enum ScenarioTopic {
     /// `FAILOVER` with no injected fault.
     Failover,
     /// `FAILOVER` with a network fault.
@@ -66,42 +67,42 @@ enum Topic {
     Cluster,
 }
 
-impl Topic {
-    fn of(plan: &Plan) -> Topic {
+impl ScenarioTopic {
+    fn of(plan: &Plan) -> ScenarioTopic {
         let actions = || plan.timeline.iter().map(|item| &item.action);
         let sends = |wanted: fn(&Command) -> bool| actions().flat_map(Action::commands).any(wanted);
         if plan.cluster.is_some() {
-            Topic::Cluster
+            ScenarioTopic::Cluster
         } else if plan.sentinel.is_some() {
-            Topic::Sentinel
+            ScenarioTopic::Sentinel
         } else if sends(|command| matches!(command, Command::FailoverAbort)) {
-            Topic::FailoverAbort
+            ScenarioTopic::FailoverAbort
         } else if sends(|command| matches!(command, Command::Failover { .. })) {
             let faults = || actions().chain(plan.faults.specs.iter().map(|spec| &spec.action));
             if faults().any(is_server_fault) {
-                Topic::FailoverServerFault
+                ScenarioTopic::FailoverServerFault
             } else if faults().any(is_network_fault) {
-                Topic::FailoverNetworkFault
+                ScenarioTopic::FailoverNetworkFault
             } else {
-                Topic::Failover
+                ScenarioTopic::Failover
             }
         } else if sends(|command| matches!(command, Command::ReplicaOf(_))) {
-            Topic::Replicaof
+            ScenarioTopic::Replicaof
         } else {
-            Topic::Replication
+            ScenarioTopic::Replication
         }
     }
 
     const fn heading(self) -> &'static str {
         match self {
-            Topic::Failover => "FAILOVER",
-            Topic::FailoverNetworkFault => "FAILOVER with network faults",
-            Topic::FailoverServerFault => "FAILOVER with server faults",
-            Topic::FailoverAbort => "FAILOVER ABORT",
-            Topic::Replicaof => "Manual switchover with REPLICAOF",
-            Topic::Replication => "Replication and retries",
-            Topic::Sentinel => "Sentinel",
-            Topic::Cluster => "Cluster",
+            ScenarioTopic::Failover => "FAILOVER",
+            ScenarioTopic::FailoverNetworkFault => "FAILOVER with network faults",
+            ScenarioTopic::FailoverServerFault => "FAILOVER with server faults",
+            ScenarioTopic::FailoverAbort => "FAILOVER ABORT",
+            ScenarioTopic::Replicaof => "Manual switchover with REPLICAOF",
+            ScenarioTopic::Replication => "Replication and retries",
+            ScenarioTopic::Sentinel => "Sentinel",
+            ScenarioTopic::Cluster => "Cluster",
         }
     }
 }
@@ -155,7 +156,7 @@ fn list() -> Result<ScenarioList, Failure> {
         let description = plan.written["description"].as_str().unwrap_or_default();
         scenarios.push(ScenarioEntry {
             name: scenario.name,
-            topic: Topic::of(&plan),
+            topic: ScenarioTopic::of(&plan),
             description: description.to_owned(),
         });
     }

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::exit::Failure;
 use options::Color;
-pub use options::{Format, GlobalOptions};
+pub use options::{GlobalOptions, OutputFormat};
 
 /// Buffered standard output.
 ///
@@ -35,7 +35,7 @@ pub enum Style {
     /// A failure or a finding.
     Bad,
     /// A warning or an inconclusive result.
-    Doubtful,
+    Warning,
     /// Secondary information.
     Faint,
 }
@@ -47,7 +47,7 @@ impl Style {
             Style::Bold => "\x1b[1m",
             Style::Good => "\x1b[32m",
             Style::Bad => "\x1b[1;31m",
-            Style::Doubtful => "\x1b[33m",
+            Style::Warning => "\x1b[33m",
             Style::Faint => "\x1b[2m",
         }
     }
@@ -61,7 +61,7 @@ const STYLE_CODES: [&str; 6] = [
     Style::Bold.code(),
     Style::Good.code(),
     Style::Bad.code(),
-    Style::Doubtful.code(),
+    Style::Warning.code(),
     Style::Faint.code(),
 ];
 
@@ -85,13 +85,13 @@ impl Output {
     }
 
     /// Returns the value of `--format`.
-    pub fn format(&self) -> Format {
+    pub fn format(&self) -> OutputFormat {
         self.global.format
     }
 
     /// Returns whether `--format json` was given.
     pub fn json_wanted(&self) -> bool {
-        self.global.format == Format::Json
+        self.global.format == OutputFormat::Json
     }
 
     /// Returns whether `--quiet` was given.

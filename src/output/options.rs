@@ -8,7 +8,7 @@ pub struct GlobalOptions {
     /// Output format; json is exactly one object (replay, serve: one per line), mermaid and
     /// svg are diagrams of a run (replay only)
     #[arg(long, global = true, value_name = "FORMAT", default_value = "text")]
-    pub format: Format,
+    pub format: OutputFormat,
     /// Print only verdicts and problems; no progress
     #[arg(long, short, global = true)]
     pub quiet: bool,
@@ -25,7 +25,7 @@ pub struct GlobalOptions {
 
 /// The value of `--format`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Format {
+pub enum OutputFormat {
     /// Plain text
     Text,
     /// JSON, as described by `rebound schema`

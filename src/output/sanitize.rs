@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_terminal_obeys_the_given_codes_alone() {
+    fn only_the_given_codes_pass_unescaped() {
         let text = "\x1b[1mä\x1b[0m\n\x1b[2J\x07\u{9b}1m\u{202e}";
         assert_eq!(
             lines(text, &["\x1b[1m", "\x1b[0m"]),
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn json_says_the_same() {
+    fn escaping_preserves_the_json_value() {
         let text = "a\u{9b}\u{202e}\u{1b}\n\u{ffff}ä";
         let whole = serde_json::to_string(text).expect("JSON");
         let escaped = json(&whole);
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_one_line_of_some_length() {
+    fn a_message_is_one_bounded_line() {
         assert_eq!(message("a\nb"), "a\\nb");
         let long = message(&format!("a.json: \"{}\": expected b", "x".repeat(50_000)));
         assert!(long.starts_with("a.json: ") && long.ends_with(": expected b"));

@@ -12,12 +12,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::remedies::RemedyEntry;
-use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, Rule, STANDALONE};
+use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, STANDALONE, VersionRule};
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::wrap;
-use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
@@ -102,7 +102,7 @@ struct BehaviourEntry {
 
 impl From<&'static Behaviour> for BehaviourEntry {
     fn from(behaviour: &'static Behaviour) -> BehaviourEntry {
-        let values = |rules: &[Rule]| {
+        let values = |rules: &[VersionRule]| {
             rules
                 .iter()
                 .map(|rule| (rule.key, (rule.value)(behaviour)))
@@ -200,14 +200,15 @@ fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
             redis.push(version);
         }
     }
-    let section = |heading: &str, mut table: TextTable, rules: &[Rule], columns: &[&Behaviour]| {
-        push_rules(&mut table, rules, columns);
-        format!(
-            "{}\n{}",
-            wrap(heading, ""),
-            table.render_split(out, width::text())
-        )
-    };
+    let section =
+        |heading: &str, mut table: TextTable, rules: &[VersionRule], columns: &[&Behaviour]| {
+            push_rules(&mut table, rules, columns);
+            format!(
+                "{}\n{}",
+                wrap(heading, ""),
+                table.render_split(out, width::text())
+            )
+        };
     let mut sections = vec![
         section(
             "The order of the gates, and other rules:",
@@ -239,7 +240,7 @@ fn new_table(behaviours: &[&Behaviour]) -> TextTable {
     table
 }
 
-fn push_rules(table: &mut TextTable, rules: &[Rule], behaviours: &[&Behaviour]) {
+fn push_rules(table: &mut TextTable, rules: &[VersionRule], behaviours: &[&Behaviour]) {
     for rule in rules {
         table.push(once(rule.label).chain(behaviours.iter().map(|b| rule.display(b))));
     }
@@ -264,7 +265,7 @@ fn detail(out: &Output, behaviour: &Behaviour) -> String {
     for (index, gate) in behaviour.gates.iter().enumerate() {
         text.push_str(&format!("  {}. {}\n", index + 1, gate.name()));
     }
-    let list = |groups: &[&[Rule]]| {
+    let list = |groups: &[&[VersionRule]]| {
         let mut table = TextTable::new(2, [Left, Left]);
         for rules in groups {
             push_rules(&mut table, rules, &[behaviour]);

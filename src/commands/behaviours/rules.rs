@@ -8,7 +8,7 @@ use rebound_sim::valkey::{
 };
 
 /// One row of `rebound behaviours`.
-pub(super) struct Rule {
+pub(super) struct VersionRule {
     /// The JSON key. It is part of the released format.
     pub key: &'static str,
     /// The name in the text output.
@@ -21,11 +21,11 @@ const fn rule(
     key: &'static str,
     label: &'static str,
     value: fn(&Behaviour) -> &'static str,
-) -> Rule {
-    Rule { key, label, value }
+) -> VersionRule {
+    VersionRule { key, label, value }
 }
 
-impl Rule {
+impl VersionRule {
     /// Returns the value for the text output, which replaces the JSON values that are cryptic.
     pub fn display(&self, behaviour: &Behaviour) -> &'static str {
         match (self.value)(behaviour) {
@@ -74,7 +74,7 @@ impl Rule {
 }
 
 /// The rules of `FAILOVER` and replication in which the listed versions differ.
-pub(super) const STANDALONE: &[Rule] = &[
+pub(super) const STANDALONE: &[VersionRule] = &[
     rule(
         "while_in_progress",
         "redirect in FAILOVER",
@@ -105,7 +105,7 @@ pub(super) const STANDALONE: &[Rule] = &[
 ];
 
 /// The rules that only remedies change.
-pub(super) const REMEDIED: &[Rule] = &[
+pub(super) const REMEDIED: &[VersionRule] = &[
     rule("failover_target", "failover target", failover_target),
     rule("demotion", "demotion", demotion),
     rule("promotion", "repeated PSYNC FAILOVER", promotion),
@@ -118,7 +118,7 @@ pub(super) const REMEDIED: &[Rule] = &[
 ];
 
 /// The rules that changed between Redis 6.2 and 7.0.
-pub(super) const REDIS: &[Rule] = &[
+pub(super) const REDIS: &[VersionRule] = &[
     rule("pauses", "client pauses", |b| {
         either(b.redis.pauses_are_apart, "each its own", "one for all")
     }),
@@ -160,7 +160,7 @@ pub(super) const REDIS: &[Rule] = &[
 ];
 
 /// The rules of cluster mode.
-pub(super) const CLUSTER: &[Rule] = &[
+pub(super) const CLUSTER: &[VersionRule] = &[
     rule("election delay", "election delay", |b| {
         match b.cluster.election_delay {
             ElectionDelay::HalfASecond => "0.5-1 s",

@@ -7,13 +7,13 @@ use rebound_batch::check::{CheckError, Item, Judged, What};
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
 
-use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Place, Shown};
+use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
 
 /// Adds the cases of a check that failed with `error`: invalid files, items that could not run, and
 /// the items that did.
 pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
     let mistakes = error.mistakes.iter().map(|mistake| {
-        let index = Place::from(&mistake.location);
+        let index = SourceLocation::from(&mistake.location);
         CiCase::broken(CaseSubject::File, index, mistake.message.clone())
     });
     ci_report.cases.extend(mistakes);
@@ -50,7 +50,7 @@ fn case(item: &Item, judged: &Judged) -> CiCase {
         },
         expected: found.expected.clone(),
         found: found.found.clone(),
-        reproducer: judged.seed.filter(|_| differs).map(|seed| Shown {
+        reproducer: judged.seed.filter(|_| differs).map(|seed| Reproducer {
             seed,
             plan: Arc::clone(&item.plan),
             behaviour: item.behaviour,
@@ -85,10 +85,10 @@ fn pending(item: &Item) -> CiCase {
         What::Expectation(_, seeds) => (CaseSubject::Expectation, format!("seeds 0..{seeds}")),
     };
     CiCase {
-        scenario: Place::of(&item.plan.path).file,
+        scenario: SourceLocation::of(&item.plan.path).file,
         ..CiCase::pending(
             subject,
-            Place::from(&item.location),
+            SourceLocation::from(&item.location),
             item.behaviour.name,
             seeds,
         )

@@ -14,10 +14,10 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
         let (style, word) = match item.outcome {
             CheckOutcome::Passed if out.quiet() || !passed => continue,
             CheckOutcome::Passed => (Style::Good, "passed "),
-            CheckOutcome::Drifted => (Style::Doubtful, "drifted"),
+            CheckOutcome::Drifted => (Style::Warning, "drifted"),
             CheckOutcome::Failed => (Style::Bad, "FAILED "),
             CheckOutcome::NotJudged if out.quiet() => continue,
-            CheckOutcome::NotJudged => (Style::Doubtful, "not judged"),
+            CheckOutcome::NotJudged => (Style::Warning, "not judged"),
         };
         let kind = match item.kind {
             CheckKind::Regression => "seed",

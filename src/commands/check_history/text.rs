@@ -32,8 +32,8 @@ fn heading(out: &Output, history: &HistoryReport) -> String {
     let (style, verdict) = match history.verdict {
         HistoryVerdict::Linearizable => (Style::Good, "linearizable"),
         HistoryVerdict::NotLinearizable => (Style::Bad, "not linearizable"),
-        HistoryVerdict::Undecided if history.is_empty() => (Style::Doubtful, "nothing to check"),
-        HistoryVerdict::Undecided => (Style::Doubtful, "undecided"),
+        HistoryVerdict::Undecided if history.is_empty() => (Style::Warning, "nothing to check"),
+        HistoryVerdict::Undecided => (Style::Warning, "undecided"),
     };
     format!("{}: {}\n", history.file, out.paint(style, verdict))
 }

@@ -6,10 +6,10 @@ use rebound_sim::scenario::shell_path;
 use crate::commands::compare::table::text_table;
 use crate::output::{Output, Style};
 use crate::render::text::comparison::conclusion::{conclusion, sentences};
-use crate::render::text::comparison::rows::{Row, spread, sum};
+use crate::render::text::comparison::rows::{ComparisonRow, spread, sum};
 use crate::render::text::format::behaviour_options;
 use crate::render::text::format::{grouped, short_span, unvalidated_row};
-use crate::render::text::summary::{Layout, paragraph, warnings};
+use crate::render::text::summary::{ScreenLayout, paragraph, warnings};
 
 /// The most lines for one scenario.
 const MAX_LINES: usize = 50;
@@ -21,7 +21,7 @@ pub fn text(
     scenario: &ScenarioComparison,
     warnings: &[String],
 ) -> String {
-    let mut layout = Layout::default();
+    let mut layout = ScreenLayout::default();
     layout.required(format!("{}\n", out.paint(Style::Bold, title)));
     layout.required(paragraph(&conclusion(scenario), ""));
     layout.required("\n");
@@ -99,14 +99,14 @@ fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
     if figures.is_empty() {
         return String::new();
     }
-    let row = |column: &BehaviourColumn| Row {
+    let row = |column: &BehaviourColumn| ComparisonRow {
         label: column.behaviour.clone(),
         cells: (figures.iter())
             .map(|(_, value, show)| show(value(column)))
             .collect(),
         values: Vec::new(),
     };
-    let rows: Vec<Row> = columns.iter().map(row).collect();
+    let rows: Vec<ComparisonRow> = columns.iter().map(row).collect();
     let heads: Vec<&str> = figures.iter().map(|(head, ..)| *head).collect();
     let caption = paragraph(
         "Totals over all runs; outages are the longest of any run.",

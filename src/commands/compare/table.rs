@@ -9,9 +9,9 @@ use super::overview;
 use crate::output::{Output, Style};
 use crate::render::ci::markdown::escape;
 use crate::render::text::comparison::conclusion::{flagged_by, sentences};
-use crate::render::text::comparison::rows::{Row, differences, figures};
+use crate::render::text::comparison::rows::{ComparisonRow, differences, figures};
 use crate::render::text::format::{grouped, share, wrap};
-use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
@@ -68,9 +68,9 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
             text.push('\n');
             for (index, other) in others.iter().enumerate() {
                 text.push('\n');
-                let rows: Vec<Row> = differences
+                let rows: Vec<ComparisonRow> = differences
                     .iter()
-                    .map(|row| Row {
+                    .map(|row| ComparisonRow {
                         label: row.label.clone(),
                         cells: vec![row.cells[index].clone()],
                         values: Vec::new(),
@@ -124,7 +124,12 @@ fn first_seeds(seeds: &SeedList) -> String {
 }
 
 /// Renders `rows` under the header `corner` and `names`, split to fit the terminal.
-pub(super) fn text_table(out: &Output, corner: &str, names: &[&str], rows: &[Row]) -> String {
+pub(super) fn text_table(
+    out: &Output,
+    corner: &str,
+    names: &[&str],
+    rows: &[ComparisonRow],
+) -> String {
     let columns = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
     let mut table = TextTable::new(2, once(Left).chain(repeat_n(Right, columns)));
     table.push(once(corner).chain(names.iter().copied()));
@@ -176,7 +181,7 @@ pub fn markdown(report: &CompareReport) -> String {
     text
 }
 
-fn markdown_table(corner: &str, names: &[&str], rows: &[Row]) -> String {
+fn markdown_table(corner: &str, names: &[&str], rows: &[ComparisonRow]) -> String {
     let mut text = format!("| {corner} | {} |\n", names.join(" | "));
     text.push_str(&format!("|---|{}\n", "--:|".repeat(names.len())));
     for row in rows {

@@ -69,7 +69,7 @@ pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, F
         let (style, word) = match (scenario.live, scenario.cannot.is_empty()) {
             (true, _) => (Style::Good, "live  "),
             (false, true) => (Style::Faint, "can   "),
-            (false, false) => (Style::Doubtful, "cannot"),
+            (false, false) => (Style::Warning, "cannot"),
         };
         let word = out.paint(style, word);
         out.text(&format!("{word}  {}\n", scenario.scenario))?;

@@ -24,7 +24,7 @@ use super::random::{self, RandomTrial};
 use super::repeated::{RepeatCollector, RepeatedRuns};
 use super::report::ConformRun;
 use super::scenarios::load_live;
-use super::trial::{PunctualRun, Trial};
+use super::trial::{LiveTrial, PunctualRun};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::panic::catch;
@@ -213,7 +213,7 @@ impl LiveJob<'_> {
         envelopes: &Envelopes,
         repeats: &RepeatCollector,
     ) -> Result<ConformRun, Failure> {
-        let trial = Trial {
+        let trial = LiveTrial {
             binary: self.binary,
             plan: &self.driven,
             // With one seed for all repeats, live runs would vary less than the model's.

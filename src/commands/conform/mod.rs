@@ -47,7 +47,7 @@ pub struct Arguments {
     /// Save the generated scenarios and minimised differences in this folder
     #[arg(long, value_name = "DIR", requires = "random")]
     out: Option<PathBuf>,
-    /// How many smaller scenarios to try when minimising a difference
+    /// Number of smaller scenarios to try when minimising a difference
     #[arg(long, value_name = "N", requires = "random", default_value_t = 60)]
     tries: u32,
     /// Repeat this simulated run, and confirm or refute its findings
@@ -62,7 +62,7 @@ pub struct Arguments {
     /// Save the recordings in this folder
     #[arg(long, value_name = "DIR")]
     record: Option<PathBuf>,
-    /// How many seconds servers may take to start and to synchronize
+    /// Seconds that servers may take to start and to synchronize
     #[arg(long, value_name = "S", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=3600))]
     timeout: u64,
     /// Number of runs at a time

@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::stories::Stories;
-use super::trial::Trial;
+use super::trial::LiveTrial;
 use crate::exit::Failure;
 
 /// The number of consecutive runs that must show a difference. A race that real servers
@@ -63,7 +63,7 @@ pub struct RandomOutcome {
 }
 
 /// One live run and its comparison.
-struct Attempt {
+struct LiveAttempt {
     agreement: Agreement,
     /// `None` if the run did not finish.
     run: Option<LiveRun>,
@@ -71,12 +71,12 @@ struct Attempt {
 }
 
 /// Consecutive runs of one scenario.
-struct Attempts {
+struct LiveAttempts {
     /// The observations that differed in every run.
     persistent: BTreeSet<String>,
     /// The observations that differed in any run.
     observed: BTreeSet<String>,
-    last: Attempt,
+    last: LiveAttempt,
     thrown_away: u32,
 }
 
@@ -136,7 +136,7 @@ impl RandomTrial<'_> {
             Ok::<_, Failure>(differs)
         })?;
         let mut smallest = MinimalScenario {
-            stories: Stories::tell(
+            stories: Stories::collect(
                 &plan(&scenario, self.seed)?,
                 self.binary.behaviour,
                 best.last.run.as_ref(),
@@ -164,8 +164,8 @@ impl RandomTrial<'_> {
         &self,
         plan: &Arc<Plan>,
         wanted: Option<&BTreeSet<String>>,
-    ) -> Result<Attempts, LiveError> {
-        let trial = Trial {
+    ) -> Result<LiveAttempts, LiveError> {
+        let trial = LiveTrial {
             binary: self.binary,
             plan,
             seed: 0,
@@ -186,7 +186,7 @@ impl RandomTrial<'_> {
             persistent = &persistent & &differing;
             observed.extend(differing);
         }
-        Ok(Attempts {
+        Ok(LiveAttempts {
             persistent,
             observed,
             last,
@@ -196,14 +196,18 @@ impl RandomTrial<'_> {
 }
 
 /// Runs the trial once. A run that starts but does not finish counts as a difference, not an error.
-fn attempt(trial: &Trial<'_>, n: u32, envelope: &mut Envelope) -> Result<Attempt, LiveError> {
+fn attempt(
+    trial: &LiveTrial<'_>,
+    n: u32,
+    envelope: &mut Envelope,
+) -> Result<LiveAttempt, LiveError> {
     match trial.drive(n) {
-        Ok(driven) => Ok(Attempt {
+        Ok(driven) => Ok(LiveAttempt {
             agreement: trial.compare(&driven.run, n, envelope),
             run: Some(driven.run),
             thrown_away: driven.thrown_away,
         }),
-        Err(error) if error.underway => Ok(Attempt {
+        Err(error) if error.underway => Ok(LiveAttempt {
             agreement: trial.agreement(n, vec![judge::no_end(&error)]),
             run: None,
             thrown_away: 0,

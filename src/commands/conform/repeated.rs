@@ -59,7 +59,7 @@ impl RepeatedRuns {
         let word = match self.verdict() {
             RepeatVerdict::Agrees => out.paint(Style::Good, "agrees"),
             RepeatVerdict::Differs => out.paint(Style::Bad, "DIFFERS"),
-            RepeatVerdict::NotCompared => out.paint(Style::Doubtful, "not compared"),
+            RepeatVerdict::NotCompared => out.paint(Style::Warning, "not compared"),
         };
         let (label, scenario, runs) = (&self.label, &self.scenario, self.runs);
         let title = format!("{word}  {label} {DRIVEN}-{scenario}, {runs} runs together");

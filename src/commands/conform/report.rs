@@ -176,7 +176,7 @@ impl ConformRun {
             let (style, word) = match finding.verdict {
                 Verdict::Confirmed => (Style::Good, "confirmed    "),
                 Verdict::Refuted => (Style::Bad, "REFUTED      "),
-                Verdict::CannotBeJudged => (Style::Doubtful, "not judged   "),
+                Verdict::CannotBeJudged => (Style::Warning, "not judged   "),
             };
             text.push_str(&format!(
                 "  {} {}\n    model  {}\n    real   {}\n",

@@ -29,7 +29,7 @@ const CLIENTS: u32 = 3;
 
 impl Stories {
     /// Collects the events of `live`, if there is a live run, and of the model under `behaviour`.
-    pub fn tell(
+    pub fn collect(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         live: Option<&LiveRun>,

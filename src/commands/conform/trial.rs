@@ -18,7 +18,7 @@ const MAX_DISCARDED: u32 = 5;
 
 /// A scenario and the server binary to run it on.
 #[derive(Clone, Copy)]
-pub struct Trial<'a> {
+pub struct LiveTrial<'a> {
     pub binary: &'a Binary,
     pub plan: &'a Arc<Plan>,
     /// The seed for the clients' random choices.
@@ -33,7 +33,7 @@ pub struct PunctualRun {
     pub thrown_away: u32,
 }
 
-impl Trial<'_> {
+impl LiveTrial<'_> {
     /// Returns the simulated runs to compare with.
     pub fn envelope(&self) -> Envelope {
         let mut plan = (**self.plan).clone();

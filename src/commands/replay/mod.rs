@@ -8,7 +8,7 @@ pub use lines::story_line;
 use std::iter::Peekable;
 
 use clap::{ArgGroup, Args, ValueEnum};
-use rebound_batch::verify::{Case, mismatch};
+use rebound_batch::verify::Case;
 
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::Record;
@@ -16,8 +16,8 @@ use rebound_view::{Filter, LineSink, StoryKind, StoryLine, StorySink};
 
 use crate::arguments::{SeededRunArguments, WindowArguments};
 use crate::commands::cause;
-use crate::exit::{Exit, Failure};
-use crate::output::{Format, Output};
+use crate::exit::{Exit, Failure, check_identical};
+use crate::output::{Output, OutputFormat};
 use crate::render::diagram::{self, AffectedClient, DiagramOptions};
 use crate::render::text::format::{count, wrap};
 
@@ -37,7 +37,7 @@ pub struct Arguments {
     window: WindowArguments,
     /// Print only this kind of event; can be repeated
     #[arg(long, value_name = "KIND", value_delimiter = ',')]
-    kind: Vec<Kind>,
+    kind: Vec<KindArgument>,
     /// Print at most N lines, or rows of a diagram
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
@@ -67,7 +67,7 @@ pub struct Arguments {
 
 /// The values of `--kind`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-enum Kind {
+enum KindArgument {
     /// Roles, links, failover states
     Node,
     /// Messages of replication handshakes and hand-overs
@@ -78,7 +78,7 @@ enum Kind {
     Fault,
     /// Commands of applications, redirects, and outcomes
     Command,
-    /// Whether a server passed, redirected, postponed or rejected a command
+    /// A server's decision to pass, redirect, postpone or reject a command
     Gate,
     /// Connections
     Connection,
@@ -90,19 +90,19 @@ enum Kind {
     Log,
 }
 
-impl From<Kind> for StoryKind {
-    fn from(kind: Kind) -> StoryKind {
+impl From<KindArgument> for StoryKind {
+    fn from(kind: KindArgument) -> StoryKind {
         match kind {
-            Kind::Node => StoryKind::Node,
-            Kind::Handshake => StoryKind::Handshake,
-            Kind::Operator => StoryKind::Operator,
-            Kind::Fault => StoryKind::Fault,
-            Kind::Command => StoryKind::Command,
-            Kind::Gate => StoryKind::Gate,
-            Kind::Connection => StoryKind::Connection,
-            Kind::Message => StoryKind::Message,
-            Kind::Cause => StoryKind::Cause,
-            Kind::Log => StoryKind::Log,
+            KindArgument::Node => StoryKind::Node,
+            KindArgument::Handshake => StoryKind::Handshake,
+            KindArgument::Operator => StoryKind::Operator,
+            KindArgument::Fault => StoryKind::Fault,
+            KindArgument::Command => StoryKind::Command,
+            KindArgument::Gate => StoryKind::Gate,
+            KindArgument::Connection => StoryKind::Connection,
+            KindArgument::Message => StoryKind::Message,
+            KindArgument::Cause => StoryKind::Cause,
+            KindArgument::Log => StoryKind::Log,
         }
     }
 }
@@ -116,13 +116,15 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     let mut filter = filter(arguments, &case)?;
     let drawn = match out.format() {
-        Format::Text | Format::Json => arguments.diagram,
-        Format::Mermaid | Format::Svg => true,
+        OutputFormat::Text | OutputFormat::Json => arguments.diagram,
+        OutputFormat::Mermaid | OutputFormat::Svg => true,
     };
     let is_chosen = arguments.all || !arguments.client.is_empty();
     if is_chosen && !drawn && !arguments.state {
         let compare = case.reproduce_ahead();
-        return tell(arguments, &case, &filter, out, |told| Ok(compare(told)?));
+        return print_story(arguments, &case, &filter, out, |printed| {
+            Ok(compare(printed)?)
+        });
     }
     let mut troubled = AffectedClient::default();
     let report = out.with_spinner(&case.title(), || case.run(&mut troubled))?;
@@ -151,17 +153,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         diagram::print(&case, filter, &report, drawing, out)?;
         return Ok(report.verdict.into());
     }
-    tell(arguments, &case, &filter, out, |told| {
-        if *told == report {
-            return Ok(());
-        }
-        let (first, again) = (&report.trace_hash, &told.trace_hash);
-        Err(Failure::nondeterminism(mismatch(case.seed, first, again)))
+    print_story(arguments, &case, &filter, out, |printed| {
+        check_identical(case.seed, &report, printed)
     })
 }
 
 /// Executes the run and prints its story. `verify` compares the result with the other run's.
-fn tell(
+fn print_story(
     arguments: &Arguments,
     case: &Case,
     filter: &Filter,
@@ -173,13 +171,13 @@ fn tell(
     } else {
         Vec::new()
     };
-    let printer = Printer {
+    let printer = StoryPrinter {
         marks: marks.into_iter().peekable(),
         width: case.names().width(),
-        left: arguments.limit.unwrap_or(u64::MAX),
-        cut: 0,
-        told: 0,
-        gathered: String::new(),
+        remaining: arguments.limit.unwrap_or(u64::MAX),
+        omitted: 0,
+        printed: 0,
+        buffer: String::new(),
         failure: None,
         out,
     };
@@ -192,14 +190,14 @@ fn tell(
     } else {
         sink.output
     };
-    printer.hand_over();
-    let (report, told, cut) = (report?, printer.told, printer.cut);
+    printer.flush();
+    let (report, printed, omitted) = (report?, printer.printed, printer.omitted);
     if let Some(failure) = printer.failure {
         return Err(failure);
     }
     verify(&report)?;
     if !out.json_wanted() && !out.quiet() {
-        let text = closing_words(out, &report, told, cut);
+        let text = footer(out, &report, printed, omitted);
         out.text(&text)?;
     }
     Ok(report.verdict.into())
@@ -235,15 +233,15 @@ fn filter(arguments: &Arguments, case: &Case) -> Result<Filter, Failure> {
     Ok(filter)
 }
 
-fn closing_words(out: &Output, report: &RunReport, told: u64, cut: u64) -> String {
+fn footer(out: &Output, report: &RunReport, printed: u64, omitted: u64) -> String {
     let mut text = format!(
         "{} of {}; {}",
-        count(told, "line"),
+        count(printed, "line"),
         count(report.events, "event"),
         crate::render::text::format::verdict(out, report.verdict)
     );
-    if cut > 0 {
-        text.push_str(&format!("; {cut} more lines were cut off by --limit"));
+    if omitted > 0 {
+        text.push_str(&format!("; {omitted} more lines were cut off by --limit"));
     }
     format!("\n{}", wrap(&text, ""))
 }
@@ -251,23 +249,23 @@ fn closing_words(out: &Output, report: &RunReport, told: u64, cut: u64) -> Strin
 type Marks = std::vec::IntoIter<StoryLine>;
 
 /// The size in bytes at which buffered lines are sanitised and written.
-const GATHERED: usize = 1 << 15;
+const BUFFER_BYTES: usize = 1 << 15;
 
 /// Prints lines up to a limit, with the marks between them.
-struct Printer<'a> {
+struct StoryPrinter<'a> {
     /// The turning points that are not printed yet.
     marks: Peekable<Marks>,
     width: usize,
-    left: u64,
-    cut: u64,
-    told: u64,
+    remaining: u64,
+    omitted: u64,
+    printed: u64,
     /// Lines that are not written yet.
-    gathered: String,
+    buffer: String,
     failure: Option<Failure>,
     out: &'a mut Output,
 }
 
-impl LineSink for Printer<'_> {
+impl LineSink for StoryPrinter<'_> {
     fn line(&mut self, line: &StoryLine, _: Option<&Record>) {
         if self.marks.peek().is_some() {
             self.print_marks(line.at_ns);
@@ -280,8 +278,8 @@ impl LineSink for Printer<'_> {
     }
 }
 
-impl Printer<'_> {
-    /// Prints what belongs before something at `until`.
+impl StoryPrinter<'_> {
+    /// Prints the marks up to and including the time `until`, in nanoseconds.
     fn print_marks(&mut self, until: u64) {
         while let Some(mark) = self.marks.next_if(|mark| mark.at_ns <= until) {
             self.print_one(&mark);
@@ -289,26 +287,26 @@ impl Printer<'_> {
     }
 
     fn print_one(&mut self, line: &StoryLine) {
-        if self.left == 0 {
-            self.cut += 1;
+        if self.remaining == 0 {
+            self.omitted += 1;
             return;
         }
-        self.left -= 1;
-        self.told += 1;
+        self.remaining -= 1;
+        self.printed += 1;
         if self.out.json_wanted() {
-            lines::append_json(line, &mut self.gathered)
+            lines::append_json(line, &mut self.buffer)
         } else {
-            lines::append_text(self.out, line, self.width, &mut self.gathered)
+            lines::append_text(self.out, line, self.width, &mut self.buffer)
         }
-        if self.gathered.len() >= GATHERED {
-            self.hand_over();
+        if self.buffer.len() >= BUFFER_BYTES {
+            self.flush();
         }
     }
 
-    fn hand_over(&mut self) {
-        if let Err(failure) = self.out.text(&self.gathered) {
+    fn flush(&mut self) {
+        if let Err(failure) = self.out.text(&self.buffer) {
             self.failure = Some(failure);
         }
-        self.gathered.clear();
+        self.buffer.clear();
     }
 }

@@ -8,12 +8,12 @@ use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{ClientState, Filter, NodeState, Run, StateReport};
 
-use crate::exit::Failure;
+use crate::exit::{Failure, check_identical};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped, instant};
-use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
-use rebound_batch::verify::{Case, mismatch};
+use rebound_batch::verify::Case;
 
 /// Repeats the run and prints its state just before `filter.until`, for the nodes and clients that
 /// the filter selects.
@@ -31,10 +31,7 @@ pub fn show(
         until: filter.until,
     };
     let again = out.with_spinner(&case.title(), || case.run(&mut sink))?;
-    if again != *report {
-        let (first, again) = (&report.trace_hash, &again.trace_hash);
-        return Err(Failure::nondeterminism(mismatch(case.seed, first, again)));
-    }
+    check_identical(case.seed, report, &again)?;
     let chosen = filter.clients.as_deref().unwrap_or_default();
     let clients: Vec<ClientId> = if chosen.is_empty() {
         (0..case.plan.clients()).map(ClientId).collect()
@@ -117,7 +114,7 @@ fn node_style(node: &NodeState) -> Option<Style> {
     if !node.up || !node.faults.is_empty() {
         Some(Style::Bad)
     } else if node.failover != "no-failover" || node.manual_failover {
-        Some(Style::Doubtful)
+        Some(Style::Warning)
     } else {
         None
     }

@@ -35,7 +35,7 @@ pub struct Arguments {
     /// first, show which findings are new
     #[arg(required = true, value_name = "INPUT")]
     inputs: Vec<PathBuf>,
-    /// Where to write the page [default: a descriptive name in reports/out/]
+    /// Write the page to this file [default: a descriptive name in reports/out/]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Open the page in the browser that BROWSER names, or else in the system's

@@ -44,55 +44,39 @@ pub fn redraw(
             .chain(built_in.map(Arc::new))
             .find(|plan| format!("{:032x}", plan.hash) == report.scenario_hash),
     };
-    let Some(plan) = plan else {
-        let why = format!(
+    let behaviour = behaviour_named(&report.behaviour);
+    let details = match (plan, behaviour, report.seed.parse::<u64>()) {
+        (None, ..) => Err(format!(
             "The scenario ({}.json, hash {}) was found neither next to the report nor in \
              scenarios/: name it with --scenario FILE to draw the run.",
             report.scenario, report.scenario_hash
-        );
-        return Ok(RunPageData {
-            report,
-            details: Err(why),
-            cause: None,
-        });
-    };
-    let (Ok(behaviour), Ok(seed)) = (
-        behaviour_named(&report.behaviour),
-        report.seed.parse::<u64>(),
-    ) else {
-        let why = format!(
+        )),
+        (Some(plan), Ok(behaviour), Ok(seed)) => {
+            let case = Case {
+                plan,
+                behaviour,
+                seed,
+                schedule: None,
+            };
+            let again = capture(&case, window)?;
+            if again.report.trace_hash == report.trace_hash {
+                again.details
+            } else {
+                Err(format!(
+                    "Under this build, seed {seed} gives a different run (trace {} instead of {}), \
+                     or the run followed a schedule: it is not drawn.",
+                    again.report.trace_hash, report.trace_hash
+                ))
+            }
+        }
+        (Some(_), ..) => Err(format!(
             "This Rebound has no behaviour {} or cannot read seed {}.",
             report.behaviour, report.seed
-        );
-        return Ok(RunPageData {
-            report,
-            details: Err(why),
-            cause: None,
-        });
+        )),
     };
-    let case = Case {
-        plan,
-        behaviour,
-        seed,
-        schedule: None,
-    };
-    let drawn = capture(&case, window)?;
-    if drawn.report.trace_hash != report.trace_hash {
-        let why = format!(
-            "Under this build, seed {} gives a different run (trace {} instead of {}), or the run \
-             followed a \
-             schedule: it is not drawn.",
-            report.seed, drawn.report.trace_hash, report.trace_hash
-        );
-        return Ok(RunPageData {
-            report,
-            details: Err(why),
-            cause: None,
-        });
-    }
     Ok(RunPageData {
         report,
-        details: drawn.details,
+        details,
         cause: None,
     })
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rebound_batch::verify;
 use rebound_sim::results::{CheckId, RunReport};
 
-use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Place, Shown};
+use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
 use crate::render::text::format::{Figures, count, judged_checks};
 
 pub fn add(ci_report: &mut CiReport, run: &verify::Case, report: &RunReport) {
@@ -15,7 +15,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::Case, report: &RunReport) {
         report.scenario, report.behaviour
     );
     ci_report.figures = Figures::of_run(report).named();
-    let place = Place::of(&run.plan.path);
+    let place = SourceLocation::of(&run.plan.path);
     let base = CiCase::pending(
         CaseSubject::Verdict,
         place,
@@ -23,7 +23,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::Case, report: &RunReport) {
         format!("seed {}", run.seed),
     );
     let mut push = |case: CiCase, checks: &[CheckId]| {
-        let reproducer = (case.status != CaseStatus::Passed).then(|| Shown {
+        let reproducer = (case.status != CaseStatus::Passed).then(|| Reproducer {
             seed: run.seed,
             plan: Arc::clone(&run.plan),
             behaviour: run.behaviour,

@@ -6,7 +6,7 @@ use rebound_sim::results::{CheckId, MODEL};
 
 use super::finished::FinishedSweep;
 use super::text::{featured_seed, seeds_done, verdicts, worst};
-use crate::render::ci::{CaseSubject, CiCase, CiReport, Place, Shown};
+use crate::render::ci::{CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
 use crate::render::report::{Document, page};
 use crate::render::text::baseline;
 use crate::render::text::format::judged_checks;
@@ -120,9 +120,9 @@ impl FinishedSweep<'_> {
     }
 
     /// Returns the run to show, unless this program cannot repeat it.
-    fn reproducer(&self, seed: u64, checks: Vec<CheckId>) -> Option<Shown> {
+    fn reproducer(&self, seed: u64, checks: Vec<CheckId>) -> Option<Reproducer> {
         let plan = self.plan.filter(|_| self.report.model == MODEL)?;
-        Some(Shown {
+        Some(Reproducer {
             seed,
             plan: Arc::clone(plan),
             behaviour: self.behaviour,
@@ -131,7 +131,10 @@ impl FinishedSweep<'_> {
     }
 
     fn pending_case(&self) -> CiCase {
-        let (place, seeds) = (Place::of(self.path()), format!("seeds {}", self.seeds));
+        let (place, seeds) = (
+            SourceLocation::of(self.path()),
+            format!("seeds {}", self.seeds),
+        );
         CiCase::pending(CaseSubject::Verdict, place, self.behaviour.name, seeds)
     }
 }

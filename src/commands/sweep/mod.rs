@@ -25,7 +25,7 @@ use crate::arguments::{JobsArgument, ScenarioSource, SeedArguments, TargetArgume
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::ci::{CaseSubject, CiCase, CiReport, Place};
+use crate::render::ci::{CaseSubject, CiCase, CiReport, SourceLocation};
 use swarm::SwarmArguments;
 
 /// Arguments of `rebound sweep`.
@@ -115,10 +115,10 @@ fn load(
         Failure::usage(message)
     };
     let source = ScenarioSource::resolve_scenario(&arguments.scenario)
-        .map_err(|failure| broken(Place::of(&arguments.scenario), failure.message))?;
+        .map_err(|failure| broken(SourceLocation::of(&arguments.scenario), failure.message))?;
     let plan = source
         .load()
-        .map_err(|error| broken(Place::of_error(&error), error.to_string()))?;
+        .map_err(|error| broken(SourceLocation::of_error(&error), error.to_string()))?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     crate::arguments::check_runnable(&plan, behaviour)?;
     Ok((Arc::new(plan), behaviour))

@@ -18,8 +18,8 @@ use crate::render::text::format::{
     verdict, wrapped_row,
 };
 use crate::render::text::summary::warnings::{self, Versions};
-use crate::render::text::summary::{Answer, paragraph};
-use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::summary::{Opening, paragraph};
+use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::{baseline, latency, width};
 
@@ -36,7 +36,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     if !out.quiet() {
         text.push_str(&body(out, finished));
     } else if finished.verdict() == Verdict::Inconclusive {
-        let caveats = Answer::of_sweep(report).caveats;
+        let caveats = Opening::of_sweep(report).caveats;
         text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
     }
     if let Some(seed) = featured_seed(report) {
@@ -49,7 +49,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     text
 }
 
-/// Returns the answer, its cause, the next command and the figures.
+/// Returns the opening, the main finding, the next command and the figures.
 fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let report = finished.report;
     let mut text = String::new();
@@ -58,7 +58,7 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
     }
     text.extend(
-        Answer::of_sweep(report)
+        Opening::of_sweep(report)
             .paragraphs()
             .map(|it| paragraph(it, "")),
     );
@@ -132,7 +132,7 @@ fn figures(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let (report, seeds) = (finished.report, finished.seeds);
     let mut done = seeds_done(report, seeds);
     if report.seeds.done < seeds.count() {
-        done = out.paint(Style::Doubtful, &done);
+        done = out.paint(Style::Warning, &done);
     }
     let speed = finished.progress.filter(|progress| progress.seeds > 0);
     let figures = Figures::of_sweep(report);

@@ -5,7 +5,7 @@
 use rebound_sim::scenario::plain;
 
 use super::report::{CiCase, CiReport};
-use super::rule::{CiRule, Level};
+use super::rule::{CiRule, Severity};
 
 /// GitHub shows this many annotations of each level for a step, and silently drops the rest.
 const MAX_PER_LEVEL: usize = 10;
@@ -13,7 +13,7 @@ const MAX_PER_LEVEL: usize = 10;
 /// Returns one line for each annotation. If a level has too many, its last line counts the omitted
 /// ones.
 pub fn lines(ci_report: &CiReport) -> String {
-    let problems = [Level::Error, Level::Warning].map(|level| of_level(ci_report, level));
+    let problems = [Severity::Error, Severity::Warning].map(|level| of_level(ci_report, level));
     let resolved = ci_report.resolved().take(MAX_PER_LEVEL);
     let resolved = resolved.map(|case| {
         let shown = escape_message(&case.detail_lines().join("\n"));
@@ -23,10 +23,10 @@ pub fn lines(ci_report: &CiReport) -> String {
     problems.into_iter().chain(resolved).collect()
 }
 
-fn of_level(ci_report: &CiReport, level: Level) -> String {
+fn of_level(ci_report: &CiReport, level: Severity) -> String {
     let kind = match level {
-        Level::Error => "error",
-        Level::Warning => "warning",
+        Severity::Error => "error",
+        Severity::Warning => "warning",
     };
     let problems = ci_report.problems();
     let cases: Vec<_> = problems.filter(|(rule, _)| rule.level() == level).collect();
@@ -77,11 +77,11 @@ fn escape_property(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::render::ci::place::Place;
+    use crate::render::ci::location::SourceLocation;
     use crate::render::ci::report::{CaseStatus, CaseSubject};
 
     fn failed(file: &str, status: CaseStatus) -> CiCase {
-        let place = Place {
+        let place = SourceLocation {
             file: file.to_owned(),
             position: Some((3, 5)),
         };

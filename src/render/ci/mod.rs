@@ -3,16 +3,16 @@
 //! A command fills in a format-neutral [`CiReport`], from which each format is rendered.
 
 pub mod annotations;
+mod explanation;
+mod json_path;
 pub mod junit;
+mod location;
 pub mod markdown;
-mod place;
 mod report;
 mod rule;
 pub mod sarif;
-mod story;
 pub mod summary;
-mod written;
 
-pub use place::Place;
+pub use explanation::Reproducer;
+pub use location::SourceLocation;
 pub use report::{CaseStatus, CaseSubject, CiCase, CiReport};
-pub use story::Shown;

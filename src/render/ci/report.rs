@@ -6,9 +6,9 @@ use rebound_batch::across::Course;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::plain;
 
-use super::place::Place;
+use super::explanation::{Explanation, Reproducer};
+use super::location::SourceLocation;
 use super::rule::CiRule;
-use super::story::{Shown, Story};
 use crate::exit::Failure;
 use crate::render::text::format::count;
 
@@ -27,7 +27,7 @@ pub struct CiReport {
     /// Renders the HTML page. `None` until there is a result.
     pub page: Option<Box<dyn Fn() -> String>>,
     /// The command's input, for failures without a location of their own.
-    default_location: Place,
+    default_location: SourceLocation,
 }
 
 impl CiReport {
@@ -43,7 +43,7 @@ impl CiReport {
             figures: Vec::new(),
             cases: Vec::new(),
             page: None,
-            default_location: Place::of(default_location),
+            default_location: SourceLocation::of(default_location),
         }
     }
 
@@ -75,9 +75,16 @@ impl CiReport {
             .filter(is_explainable)
             .take(CiReport::MAX_EXPLAINED)
         {
-            let story = case.reproducer.as_ref().map(Shown::story).transpose()?;
-            case.story = story.flatten();
-            let origin = case.story.as_ref().and_then(|story| story.origin.as_ref());
+            let explanation = case
+                .reproducer
+                .as_ref()
+                .map(Reproducer::explain)
+                .transpose()?;
+            case.explanation = explanation.flatten();
+            let origin = case
+                .explanation
+                .as_ref()
+                .and_then(|explanation| explanation.origin.as_ref());
             if let (None, Some(origin)) = (case.place.position, origin) {
                 case.place = origin.clone();
             }
@@ -103,8 +110,8 @@ impl CiReport {
 pub struct CiCase {
     pub subject: CaseSubject,
     /// The place that defines the case.
-    pub place: Place,
-    /// The scenario's file, as [`Place::file`] has it.
+    pub place: SourceLocation,
+    /// The scenario's file, as [`SourceLocation::file`] has it.
     pub scenario: String,
     /// The behaviour, if the case has runs.
     pub behaviour: Option<String>,
@@ -120,9 +127,9 @@ pub struct CiCase {
     /// Labelled details of the result.
     pub details: Vec<(&'static str, String)>,
     /// The run that shows the problem.
-    pub reproducer: Option<Shown>,
+    pub reproducer: Option<Reproducer>,
     /// The reproducer's explanation, set by [`CiReport::explain_problems`].
-    pub story: Option<Story>,
+    pub explanation: Option<Explanation>,
 }
 
 /// The assertion that a case makes.
@@ -181,8 +188,13 @@ impl CaseStatus {
 }
 
 impl CiCase {
-    /// Returns a case about the runs of `seeds` under `behaviour`, whose result the caller fills in.
-    pub fn pending(subject: CaseSubject, place: Place, behaviour: &str, seeds: String) -> CiCase {
+    /// Returns a case about the runs of `seeds` under `behaviour`, without a result yet.
+    pub fn pending(
+        subject: CaseSubject,
+        place: SourceLocation,
+        behaviour: &str,
+        seeds: String,
+    ) -> CiCase {
         CiCase {
             behaviour: Some(behaviour.to_owned()),
             seeds: Some(seeds),
@@ -191,7 +203,7 @@ impl CiCase {
     }
 
     /// Returns a case that could not run, for the reason `why`.
-    pub fn broken(subject: CaseSubject, place: Place, why: String) -> CiCase {
+    pub fn broken(subject: CaseSubject, place: SourceLocation, why: String) -> CiCase {
         CiCase {
             subject,
             scenario: place.file.clone(),
@@ -204,7 +216,7 @@ impl CiCase {
             course: None,
             details: Vec::new(),
             reproducer: None,
-            story: None,
+            explanation: None,
         }
     }
 
@@ -274,8 +286,8 @@ impl CiCase {
     /// Returns a one-line message: the explanation if there is one, or else the expected and actual
     /// results.
     pub fn message(&self) -> String {
-        match &self.story {
-            Some(story) => story.lead(),
+        match &self.explanation {
+            Some(explanation) => explanation.headline(),
             None => self.expected_and_found(),
         }
     }
@@ -291,10 +303,13 @@ impl CiCase {
 
     /// Returns the lines that follow [`message`](Self::message), ending with the replay command.
     pub fn detail_lines(&self) -> Vec<String> {
-        let expected_and_found = self.story.as_ref().map(|_| self.expected_and_found());
+        let expected_and_found = self.explanation.as_ref().map(|_| self.expected_and_found());
         let details = self.details.iter();
         let details = details.map(|(name, value)| format!("{name}: {}", plain(value)));
-        let replay = self.reproducer.iter().map(|shown| plain(&shown.replay()));
+        let replay = self
+            .reproducer
+            .iter()
+            .map(|reproducer| plain(&reproducer.replay()));
         expected_and_found
             .into_iter()
             .chain(details)
@@ -304,7 +319,7 @@ impl CiCase {
 
     /// Returns the full description, including the events that led to the finding.
     pub fn description(&self) -> String {
-        let mut rows = vec![("at", self.place.shown())];
+        let mut rows = vec![("at", self.place.file_and_line())];
         if !self.expected.is_empty() {
             rows.push(("expected", self.expected.clone()));
         }
@@ -313,23 +328,23 @@ impl CiCase {
         rows.extend(
             self.reproducer
                 .iter()
-                .map(|shown| ("replay", shown.replay())),
+                .map(|reproducer| ("replay", reproducer.replay())),
         );
         let rows = rows.iter();
         let rows = rows.map(|(name, value)| format!("{name:<8}  {}", plain(value)));
         let mut lines: Vec<String> = rows.collect();
-        if let (Some(story), Some(shown)) = (&self.story, &self.reproducer) {
-            lines.splice(..0, [story.lead(), String::new()]);
-            let left_out = match story.left_out {
+        if let (Some(explanation), Some(reproducer)) = (&self.explanation, &self.reproducer) {
+            lines.splice(..0, [explanation.headline(), String::new()]);
+            let left_out = match explanation.left_out {
                 0 => String::new(),
                 some => format!(" ({} left out)", count(some, "step")),
             };
-            let seed = shown.seed;
+            let seed = reproducer.seed;
             lines.extend([
                 String::new(),
                 format!("Seed {seed}, step by step{left_out}:"),
             ]);
-            lines.extend(story.lines());
+            lines.extend(explanation.lines());
         }
         lines.join("\n")
     }
@@ -349,7 +364,7 @@ mod tests {
         assert_eq!(problems.len(), 1);
         let (rule, case) = problems[0];
         assert_eq!(
-            (rule, case.place.shown()),
+            (rule, case.place.file_and_line()),
             (CiRule::Command, "a.json".to_owned())
         );
         assert_eq!(case.message(), "seed 5 gave two traces");
@@ -365,7 +380,7 @@ mod tests {
         ] {
             ci_report.cases.push(CiCase {
                 status,
-                ..CiCase::broken(subject, Place::of("a.json"), String::new())
+                ..CiCase::broken(subject, SourceLocation::of("a.json"), String::new())
             });
         }
         let rules: Vec<_> = ci_report.problems().map(|(rule, _)| rule.id()).collect();

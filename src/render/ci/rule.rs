@@ -23,7 +23,7 @@ pub enum CiRule {
 
 /// The severity of a violation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Level {
+pub enum Severity {
     Error,
     Warning,
 }
@@ -58,16 +58,16 @@ impl CiRule {
         }
     }
 
-    pub const fn level(self) -> Level {
+    pub const fn level(self) -> Severity {
         match self {
             CiRule::Check(CheckId::BudgetExceeded) | CiRule::Drift | CiRule::Inconclusive => {
-                Level::Warning
+                Severity::Warning
             }
             CiRule::Check(_)
             | CiRule::Regression
             | CiRule::Expectation
             | CiRule::File
-            | CiRule::Command => Level::Error,
+            | CiRule::Command => Severity::Error,
         }
     }
 
@@ -184,8 +184,8 @@ mod tests {
         let page = std::fs::read_to_string(path).expect("a page");
         for rule in CiRule::all() {
             let level = match rule.level() {
-                Level::Error => "error",
-                Level::Warning => "warning",
+                Severity::Error => "error",
+                Severity::Warning => "warning",
             };
             let row = format!("| `{}` | {level} |", rule.id());
             match rule {

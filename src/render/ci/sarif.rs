@@ -7,10 +7,10 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::place::Place;
+use super::explanation::Explanation;
+use super::location::SourceLocation;
 use super::report::{CaseStatus, CiCase, CiReport};
-use super::rule::{CiRule, Level};
-use super::story::Story;
+use super::rule::{CiRule, Severity};
 use crate::render::text::format::instant;
 
 const SCHEMA: &str =
@@ -184,8 +184,8 @@ fn descriptor(rule: CiRule) -> RuleDescriptor {
 }
 
 fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
-    // Where space is short, GitHub shows only the first sentence.
-    let mut message = match &case.story {
+    // GitHub shows only the first sentence where space is short.
+    let mut message = match &case.explanation {
         Some(_) => format!("{}\n{}", case.message(), case.context()),
         None => format!("{}: {}", case.context(), case.message()),
     };
@@ -201,9 +201,9 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
     property("scenario", &case.scenario);
     property("behaviour", case.behaviour.as_deref().unwrap_or_default());
     property("seeds", case.seeds.as_deref().unwrap_or_default());
-    if let Some(shown) = &case.reproducer {
-        property("seed", &shown.seed.to_string());
-        property("replay", &shown.replay());
+    if let Some(reproducer) = &case.reproducer {
+        property("seed", &reproducer.seed.to_string());
+        property("replay", &reproducer.replay());
     }
     property("expected", &case.expected);
     property("found", &case.found);
@@ -214,7 +214,7 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
         level: level(rule.level()),
         message: text(message),
         locations: [location(&case.place)],
-        code_flows: case.story.as_ref().and_then(code_flow),
+        code_flows: case.explanation.as_ref().and_then(code_flow),
         // GitHub reads only the first key. Without it GitHub hashes the line's text, and merges all
         // expectations on one line.
         partial_fingerprints: json!({
@@ -233,10 +233,10 @@ fn text(text: String) -> SarifMessage {
     SarifMessage { text }
 }
 
-const fn level(level: Level) -> &'static str {
+const fn level(level: Severity) -> &'static str {
     match level {
-        Level::Error => "error",
-        Level::Warning => "warning",
+        Severity::Error => "error",
+        Severity::Warning => "warning",
     }
 }
 
@@ -247,8 +247,8 @@ fn fingerprint(rule: CiRule, case: &CiCase) -> String {
 }
 
 /// Converts an explanation's steps to a code flow, which GitHub shows as a path.
-fn code_flow(story: &Story) -> Option<[Value; 1]> {
-    let steps = story.steps.iter().map(|step| {
+fn code_flow(explanation: &Explanation) -> Option<[Value; 1]> {
+    let steps = explanation.steps.iter().map(|step| {
         let mut location = location(&step.place);
         let words = format!("{} {} {}", instant(step.at_ns), step.who, step.words);
         location["message"] = json!({ "text": words });
@@ -259,7 +259,7 @@ fn code_flow(story: &Story) -> Option<[Value; 1]> {
 }
 
 /// Converts a location. GitHub requires a line, so a whole file is reported at line 1.
-fn location(place: &Place) -> Value {
+fn location(place: &SourceLocation) -> Value {
     let region = match place.position {
         Some((line, column)) => json!({ "startLine": line, "startColumn": column }),
         None => json!({ "startLine": 1 }),
@@ -288,7 +288,7 @@ mod tests {
     /// A changed fingerprint would reopen every alert that users have uploaded.
     #[test]
     fn fingerprints_are_stable() {
-        let place = Place {
+        let place = SourceLocation {
             file: "scenarios/a.json".to_owned(),
             position: Some((3, 5)),
         };

@@ -50,12 +50,16 @@ fn problem(case: &CiCase) -> String {
             seeds,
         ) => format!("{}, {seeds}", case.name()),
     };
-    let place = case.place.shown();
+    let place = case.place.file_and_line();
     let status = case.status.name();
     let expected_and_found = escape(&case.expected_and_found());
-    let mut lines = match &case.story {
-        Some(story) => vec![
-            format!("**{}:** {}", escape(&story.title), escape(&story.why)),
+    let mut lines = match &case.explanation {
+        Some(explanation) => vec![
+            format!(
+                "**{}:** {}",
+                escape(&explanation.title),
+                escape(&explanation.why)
+            ),
             escape(&format!("{status}: {what}, {place}")),
             expected_and_found,
         ],
@@ -67,8 +71,8 @@ fn problem(case: &CiCase) -> String {
     let details = case.details.iter();
     lines.extend(details.map(|(name, value)| format!("{name}: {}", escape(value))));
     let mut text = format!("\n1. {}\n", lines.join("<br>\n   "));
-    if let Some(shown) = &case.reproducer {
-        let command = code_block(&[shown.replay()]);
+    if let Some(reproducer) = &case.reproducer {
+        let command = code_block(&[reproducer.replay()]);
         let command = command.lines().map(|line| format!("   {line}\n"));
         text.push_str(&format!("\n{}", command.collect::<String>()));
     }

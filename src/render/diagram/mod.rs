@@ -14,8 +14,8 @@ use rebound_view::StoryFilter;
 use rebound_view::diagram::{Diagram, DiagramBuilder};
 
 use crate::exit::Failure;
-use crate::output::Format;
 use crate::output::Output;
+use crate::output::OutputFormat;
 use crate::render::text::format::count;
 use rebound_batch::verify::{Case, mismatch};
 
@@ -55,18 +55,18 @@ pub fn print(
         .limit
         .map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));
     let text = match out.format() {
-        Format::Json => {
+        OutputFormat::Json => {
             return Err(Failure::usage(
                 "--diagram has no JSON: use --format text, mermaid or svg, or leave --diagram out",
             ));
         }
-        Format::Text => {
+        OutputFormat::Text => {
             let diagram = builder.finish(first, limit);
             let summary_line = summary_line(&diagram, first, out);
             text::render(&diagram, &options, out)? + &summary_line
         }
-        Format::Mermaid => mermaid::render(&builder.finish(first, limit)),
-        Format::Svg => svg::render(&builder.finish(first, limit.or(Some(DEFAULT_SVG_ROWS)))),
+        OutputFormat::Mermaid => mermaid::render(&builder.finish(first, limit)),
+        OutputFormat::Svg => svg::render(&builder.finish(first, limit.or(Some(DEFAULT_SVG_ROWS)))),
     };
     out.text(&text)
 }

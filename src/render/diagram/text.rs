@@ -257,7 +257,7 @@ impl TextLayout {
                 HostStatus::Client | HostStatus::Sentinel | HostStatus::Replica => {
                     (self.glyphs.lifeline, Some(Style::Faint))
                 }
-                HostStatus::Stopped => (self.glyphs.stopped, Some(Style::Doubtful)),
+                HostStatus::Stopped => (self.glyphs.stopped, Some(Style::Warning)),
                 HostStatus::Down => (self.glyphs.down, None),
             };
             line.cells[*at] = (glyph, style);
@@ -463,7 +463,7 @@ fn arrow_style(look: ArrowStyle) -> Option<Style> {
     match look {
         ArrowStyle::Request | ArrowStyle::Reply | ArrowStyle::Handshake => None,
         ArrowStyle::Error | ArrowStyle::Bounce => Some(Style::Bad),
-        ArrowStyle::Redirect => Some(Style::Doubtful),
+        ArrowStyle::Redirect => Some(Style::Warning),
         ArrowStyle::Connect => Some(Style::Faint),
     }
 }
@@ -473,7 +473,7 @@ fn note_style(look: NoteStyle) -> Style {
         NoteStyle::State | NoteStyle::Operator => Style::Bold,
         NoteStyle::Fault | NoteStyle::Bad | NoteStyle::Finding => Style::Bad,
         NoteStyle::Healed | NoteStyle::Good => Style::Good,
-        NoteStyle::Held => Style::Doubtful,
+        NoteStyle::Held => Style::Warning,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verdict};
 
-use super::look;
+use super::assets;
 use crate::render::html::chart::{BarSegment, share_bar};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
 use crate::render::text::format::{count, grouped};
@@ -38,8 +38,8 @@ pub fn page(report: &CheckReport) -> String {
         title: "Check",
         body: body.into_iter().collect(),
         data: None,
-        styles: look::STYLES,
-        scripts: look::SCRIPTS,
+        styles: assets::STYLES,
+        scripts: assets::SCRIPTS,
     }
     .render()
 }

@@ -38,45 +38,50 @@ impl Document {
         }
     }
 
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> DocumentKind {
         match self {
-            Document::Run(_) | Document::SideBySide(_) => Kind::Run,
-            Document::Sweep(_) => Kind::Sweep,
-            Document::Compare(_) => Kind::Compare,
-            Document::Check(_) => Kind::Check,
+            Document::Run(_) | Document::SideBySide(_) => DocumentKind::Run,
+            Document::Sweep(_) => DocumentKind::Sweep,
+            Document::Compare(_) => DocumentKind::Compare,
+            Document::Check(_) => DocumentKind::Check,
         }
     }
 }
 
 /// The command that produced a [`Document`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum DocumentKind {
     Run,
     Sweep,
     Compare,
     Check,
 }
 
-impl Kind {
-    pub const ALL: [Kind; 4] = [Kind::Run, Kind::Sweep, Kind::Compare, Kind::Check];
+impl DocumentKind {
+    pub const ALL: [DocumentKind; 4] = [
+        DocumentKind::Run,
+        DocumentKind::Sweep,
+        DocumentKind::Compare,
+        DocumentKind::Check,
+    ];
 
     /// Returns the name of the subcommand.
     pub const fn name(self) -> &'static str {
         match self {
-            Kind::Run => "run",
-            Kind::Sweep => "sweep",
-            Kind::Compare => "compare",
-            Kind::Check => "check",
+            DocumentKind::Run => "run",
+            DocumentKind::Sweep => "sweep",
+            DocumentKind::Compare => "compare",
+            DocumentKind::Check => "check",
         }
     }
 
     /// Returns the `schema` field of this kind of JSON result.
     pub const fn schema(self) -> &'static str {
         match self {
-            Kind::Run => RunReport::SCHEMA,
-            Kind::Sweep => SweepReport::SCHEMA,
-            Kind::Compare => CompareReport::SCHEMA,
-            Kind::Check => CheckReport::SCHEMA,
+            DocumentKind::Run => RunReport::SCHEMA,
+            DocumentKind::Sweep => SweepReport::SCHEMA,
+            DocumentKind::Compare => CompareReport::SCHEMA,
+            DocumentKind::Check => CheckReport::SCHEMA,
         }
     }
 }

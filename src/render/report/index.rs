@@ -2,7 +2,7 @@
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::look;
+use super::assets;
 use super::metadata::PageMetadata;
 use crate::render::html::{self, Cell, Page, Table, markup};
 use crate::render::text::format::count;
@@ -42,8 +42,8 @@ pub fn page(pages: &[IndexEntry]) -> String {
         .into_iter()
         .collect(),
         data: None,
-        styles: look::STYLES,
-        scripts: look::SCRIPTS,
+        styles: assets::STYLES,
+        scripts: assets::SCRIPTS,
     };
     let metadata = PageMetadata {
         kind: KIND.to_owned(),

@@ -1,13 +1,13 @@
 //! Self-contained HTML pages for a run, a sweep, a comparison or a check, and an index of pages.
 
+mod assets;
+mod baseline;
 mod check;
+mod command_line;
 mod compare;
 mod document;
-mod followed;
 pub mod index;
-mod look;
 pub mod metadata;
-mod replay;
 pub mod run;
 mod sweep;
 
@@ -18,7 +18,7 @@ use rebound_view::Window;
 use crate::exit::Failure;
 use crate::render::html;
 use crate::render::text::format::model_notice;
-pub use document::{Document, Kind};
+pub use document::{Document, DocumentKind};
 use metadata::PageMetadata;
 
 /// Runs `case` and returns its document, with a diagram of the whole run.

@@ -13,7 +13,7 @@ use rebound_sim::scenario::{cut, plain, shell_word};
 use rebound_sim::valkey::Behaviour;
 use textwrap::core::display_width;
 
-use super::table::Align::Left;
+use super::table::TextAlign::Left;
 use crate::output::{Output, Style};
 use crate::render::text::width;
 
@@ -93,7 +93,7 @@ pub fn verdict(out: &Output, verdict: Verdict) -> String {
     let style = match verdict {
         Verdict::Clean => Style::Good,
         Verdict::Flagged => Style::Bad,
-        Verdict::Inconclusive => Style::Doubtful,
+        Verdict::Inconclusive => Style::Warning,
     };
     out.paint(style, verdict.name())
 }
@@ -117,7 +117,7 @@ pub fn labelled(label: &str, column: usize, value: &str) -> String {
     format!("{}{}\n", Left.pad(label, column), lines.trim())
 }
 
-/// Returns the rows of a run's or a sweep's figures. Unless `all` is set, rows of zeros are left out.
+/// Returns the rows of a run's or a sweep's figures. Rows of zeros need `all`.
 pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
     let rows = [
         (
@@ -215,12 +215,12 @@ impl<'a> Figures<'a> {
 /// none.
 pub fn unvalidated_row(not_compared: Option<&str>) -> String {
     not_compared.map_or(String::new(), |what| {
-        wrapped_row("from source", &unconfirmed(what))
+        wrapped_row("from source", &unvalidated(what))
     })
 }
 
 /// Returns the text of [`unvalidated_row`].
-pub fn unconfirmed(what: &str) -> String {
+pub fn unvalidated(what: &str) -> String {
     format!("{what}: read in the source, not compared with a real server")
 }
 
@@ -367,14 +367,14 @@ pub fn counts(counts: &BTreeMap<String, u64>) -> String {
 }
 
 /// Returns the finding's client and command, where it has them.
-pub fn about(finding: &Finding) -> impl Iterator<Item = &str> {
+pub fn affected(finding: &Finding) -> impl Iterator<Item = &str> {
     let parts = [finding.client.as_deref(), finding.command.as_deref()];
     parts.into_iter().flatten()
 }
 
 /// Returns a suffix for the check's name, such as ` (app/3, GET #7)`.
-pub fn about_whom(finding: &Finding) -> String {
-    let parts: Vec<&str> = about(finding).collect();
+pub fn affected_suffix(finding: &Finding) -> String {
+    let parts: Vec<&str> = affected(finding).collect();
     if parts.is_empty() {
         String::new()
     } else {
@@ -570,7 +570,7 @@ mod tests {
     }
 
     #[test]
-    fn a_histogram_shows_what_there_is() {
+    fn a_histogram_lists_only_nonzero_counts() {
         let hops = Hops {
             total: 9,
             max_chain: 3,

@@ -3,7 +3,7 @@
 use rebound_sim::results::{GroupReport, ServiceReport};
 
 use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
-use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
 

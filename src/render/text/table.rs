@@ -9,18 +9,18 @@ const GAP: usize = 2;
 
 /// The side of its column that a cell touches.
 #[derive(Copy, Clone)]
-pub enum Align {
+pub enum TextAlign {
     Left,
     Right,
 }
 
-impl Align {
+impl TextAlign {
     /// Pads `text` to `width` terminal columns. Colour codes take no room.
     pub fn pad(self, text: &str, width: usize) -> String {
         let spaces = " ".repeat(width.saturating_sub(display_width(text)));
         match self {
-            Align::Left => format!("{text}{spaces}"),
-            Align::Right => format!("{spaces}{text}"),
+            TextAlign::Left => format!("{text}{spaces}"),
+            TextAlign::Right => format!("{spaces}{text}"),
         }
     }
 }
@@ -28,15 +28,15 @@ impl Align {
 /// A table in which each column is as wide as its widest cell.
 pub struct TextTable {
     indent: usize,
-    aligns: Vec<Align>,
+    aligns: Vec<TextAlign>,
     widths: Vec<usize>,
     rows: Vec<Vec<String>>,
 }
 
 impl TextTable {
     /// Creates an empty table with one column for each of `aligns`.
-    pub fn new(indent: usize, aligns: impl IntoIterator<Item = Align>) -> TextTable {
-        let aligns: Vec<Align> = aligns.into_iter().collect();
+    pub fn new(indent: usize, aligns: impl IntoIterator<Item = TextAlign>) -> TextTable {
+        let aligns: Vec<TextAlign> = aligns.into_iter().collect();
         TextTable {
             indent,
             widths: vec![0; aligns.len()],
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn cells_are_measured_in_terminal_columns() {
-        let mut table = TextTable::new(1, [Align::Left, Align::Right]);
+        let mut table = TextTable::new(1, [TextAlign::Left, TextAlign::Right]);
         table.push(["節点", "1"]);
         table.push(["\x1b[1ma\x1b[0m", "100"]);
         table.push(["b"]);

@@ -6,7 +6,7 @@ use rebound_sim::results::Finding;
 use super::app::App;
 use super::cursor::CursorPosition;
 use super::text::{Palette, StyledText, Tone};
-use crate::render::text::format::{about, count, grouped, instant};
+use crate::render::text::format::{affected, count, grouped, instant};
 
 /// A finding's position in the recording.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -98,7 +98,7 @@ pub fn shown(
 /// Joins a finding's check, client and command.
 fn name(finding: &Finding) -> String {
     let check = std::iter::once(finding.check.name());
-    check.chain(about(finding)).collect::<Vec<_>>().join(" ")
+    check.chain(affected(finding)).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the pane's title, with the number of findings per check.

@@ -11,7 +11,7 @@ use textwrap::core::display_width;
 use super::app::App;
 use super::text::{Palette, StyledText, Tone};
 use crate::render::text::format::{count, grouped};
-use crate::render::text::table::Align;
+use crate::render::text::table::TextAlign;
 
 /// The minimum width at which lines include secondary details.
 pub const ROOMY_WIDTH: usize = 60;
@@ -46,7 +46,7 @@ pub fn nodes(
         let state = now.node_state(node);
         let changed = now.changed().contains(&ChangedHost::Node(node));
         let name = format!("{}{}", state.node, if changed { "*" } else { "" });
-        let name = StyledText::default().with(Tone::Strong, Align::Left.pad(&name, indent));
+        let name = StyledText::default().with(Tone::Strong, TextAlign::Left.pad(&name, indent));
         match detail {
             NodeDetail::Whole => {
                 full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent, palette)

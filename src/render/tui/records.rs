@@ -8,7 +8,7 @@ use super::cursor::CursorPosition;
 use super::panes::{MAX_LINES, ROOMY_WIDTH};
 use super::text::{Palette, StyledText, Tone};
 use crate::render::text::format::instant;
-use crate::render::text::table::Align;
+use crate::render::text::table::TextAlign;
 
 /// Returns the pane's title.
 pub fn title(app: &App<'_>) -> String {
@@ -118,7 +118,7 @@ fn row_lines(app: &App<'_>, row: &RecordRow, width: usize, palette: Palette) -> 
         format!("{} ", row.line.who)
     } else {
         let widest = app.recording().names().width();
-        Align::Left.pad(&row.line.who, widest) + "  "
+        TextAlign::Left.pad(&row.line.who, widest) + "  "
     };
     let words = match (row.here, row.line.bounce, row.in_story) {
         (true, ..) => Tone::Selected,

@@ -3,13 +3,14 @@
 use rebound_batch::compare::ScenarioComparison;
 
 use crate::render::html::{Cell, Markup, Table, markup};
-use crate::render::text::comparison::rows::{Row, figures};
+use crate::render::text::comparison::rows::{ComparisonRow, figures};
 use crate::render::text::format::count;
 
 /// Renders the table. Bars are relative to the maximum of their row.
 pub fn table(scenario: &ScenarioComparison) -> Markup {
-    let alike = |row: &Row| row.cells.iter().all(|cell| *cell == row.cells[0]);
-    let (same, differ): (Vec<Row>, Vec<Row>) = figures(scenario).into_iter().partition(alike);
+    let alike = |row: &ComparisonRow| row.cells.iter().all(|cell| *cell == row.cells[0]);
+    let (same, differ): (Vec<ComparisonRow>, Vec<ComparisonRow>) =
+        figures(scenario).into_iter().partition(alike);
     let mut html = markup!("<h3>Figures</h3>\n");
     if !differ.is_empty() {
         html.push(rows(scenario, &differ));
@@ -24,7 +25,7 @@ pub fn table(scenario: &ScenarioComparison) -> Markup {
     html
 }
 
-fn rows(scenario: &ScenarioComparison, rows: &[Row]) -> Markup {
+fn rows(scenario: &ScenarioComparison, rows: &[ComparisonRow]) -> Markup {
     let mut table = Table::new(&format!(
         "{}: figures of a run; a bar shows a value's share of the greatest in its row",
         scenario.scenario

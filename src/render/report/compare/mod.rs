@@ -7,9 +7,9 @@ mod summary;
 
 use rebound_batch::compare::{CompareReport, ScenarioComparison};
 
-use super::look;
+use super::assets;
 use crate::render::html::{self, Markup, Page, markup};
-use crate::render::text::format::{grouped, unconfirmed};
+use crate::render::text::format::{grouped, unvalidated};
 
 /// Renders the page.
 pub fn page(report: &CompareReport) -> String {
@@ -40,8 +40,8 @@ pub fn page(report: &CompareReport) -> String {
         title: &title,
         body,
         data: None,
-        styles: look::STYLES,
-        scripts: look::SCRIPTS,
+        styles: assets::STYLES,
+        scripts: assets::SCRIPTS,
     }
     .render()
 }
@@ -51,7 +51,7 @@ fn unvalidated_notes(scenario: &ScenarioComparison) -> Markup {
     let columns = scenario.behaviours.iter();
     let notes = columns.filter_map(|column| column.not_compared.as_deref());
     notes
-        .map(|what| markup!("<p class=\"faint\">{}.</p>\n", unconfirmed(what)))
+        .map(|what| markup!("<p class=\"faint\">{}.</p>\n", unvalidated(what)))
         .collect()
 }
 

@@ -4,7 +4,7 @@
 use rebound_batch::compare::{CheckFound, CompareReport, ScenarioComparison};
 
 use crate::render::html::{self, Cell, Markup, Table, anchor, command, markup};
-use crate::render::report::replay;
+use crate::render::report::command_line;
 use crate::render::text::comparison::conclusion::{checks, conclusion, sentences};
 use crate::render::text::format::{grouped, share};
 
@@ -80,7 +80,7 @@ fn worst_run(
     id: &str,
 ) -> Vec<Cell> {
     let seed = &found.worst_seed;
-    let line = replay::line(&scenario.scenario_path, &scenario.scenario, seed, behaviour);
+    let line = command_line::replay(&scenario.scenario_path, &scenario.scenario, seed, behaviour);
     vec![
         Cell::html(markup!("<span id=\"{}\">{}</span>", id, behaviour)),
         Cell::text(check),

@@ -15,9 +15,9 @@ use rebound_batch::across::Followed;
 use rebound_engine::Duration;
 use rebound_sim::results::{ChainHop, Finding, RunReport};
 
-use super::{followed, look};
+use super::{assets, baseline};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
-use crate::render::text::format::{self, Figures, count, found_by, grouped, instant, unconfirmed};
+use crate::render::text::format::{self, Figures, count, found_by, grouped, instant, unvalidated};
 
 /// Renders the page.
 pub fn page(run: &RunPageData, since: &[Followed]) -> String {
@@ -44,7 +44,7 @@ pub fn page(run: &RunPageData, since: &[Followed]) -> String {
             .map(|details| html::caveats(&details.warnings))
             .unwrap_or_default(),
         details.map(about).unwrap_or_default(),
-        followed::section(since),
+        baseline::section(since),
         summary::section(run),
         run.cause
             .as_ref()
@@ -59,10 +59,10 @@ pub fn page(run: &RunPageData, since: &[Followed]) -> String {
             html::facts(&facts(report))
         ),
     ];
-    let styles = [look::STYLES, &[timeline::STYLE]].concat();
+    let styles = [assets::STYLES, &[timeline::STYLE]].concat();
     let scripts = match details {
-        Ok(_) => [look::SCRIPTS, &timeline::SCRIPTS].concat(),
-        Err(_) => look::SCRIPTS.to_vec(),
+        Ok(_) => [assets::SCRIPTS, &timeline::SCRIPTS].concat(),
+        Err(_) => assets::SCRIPTS.to_vec(),
     };
     Page {
         title: &title,
@@ -117,7 +117,7 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
         facts.push(("not judged", text(format::not_judged(real))));
     }
     if let Some(what) = &report.not_compared {
-        facts.push(("from source", text(unconfirmed(what))));
+        facts.push(("from source", text(unvalidated(what))));
     }
     facts
 }
@@ -146,7 +146,7 @@ fn findings(report: &RunReport, has_timeline: bool) -> Markup {
 }
 
 fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
-    let who: Markup = format::about(finding)
+    let who: Markup = format::affected(finding)
         .map(|part| markup!(", {}", part))
         .collect();
     let mut html = markup!(

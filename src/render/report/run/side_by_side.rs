@@ -9,7 +9,7 @@ use super::capture::{RunPageData, capture, story};
 use super::{about, facts, summary, timeline, timeline_fragment};
 use crate::exit::Failure;
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
-use crate::render::report::look;
+use crate::render::report::assets;
 use crate::render::text::format::instant;
 
 /// Runs of one scenario and seed, in the order of their behaviours.
@@ -89,8 +89,8 @@ pub fn page(side_by_side: &SideBySide) -> String {
         title: &title,
         body: body.into_iter().collect(),
         data: Some(timeline::data(timelines)),
-        styles: &[look::STYLES, &[timeline::STYLE]].concat(),
-        scripts: &[look::SCRIPTS, &timeline::SCRIPTS].concat(),
+        styles: &[assets::STYLES, &[timeline::STYLE]].concat(),
+        scripts: &[assets::SCRIPTS, &timeline::SCRIPTS].concat(),
     }
     .render()
 }

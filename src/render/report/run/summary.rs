@@ -8,15 +8,15 @@ use rebound_sim::results::{Alike, Finding, RunReport, Verdict};
 use super::capture::{RunPageData, StoryDiagram};
 use super::link;
 use crate::render::html::{self, Markup, command, markup};
-use crate::render::text::format::{about_whom, count, instant};
-use crate::render::text::summary::Answer;
+use crate::render::text::format::{affected_suffix, count, instant};
+use crate::render::text::summary::Opening;
 
 /// The maximum number of timeline links per cause.
 const MAX_LINKS: usize = 4;
 
 /// Renders the run's impact on the application.
 pub fn answer(report: &RunReport) -> Markup {
-    let answer = Answer::of_run(report);
+    let answer = Opening::of_run(report);
     html::answer(&answer.caveats, &answer.impact)
 }
 
@@ -67,7 +67,7 @@ fn cause(alike: &Alike<'_>, has_timeline: bool) -> Markup {
     let mut html = markup!(
         "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">",
         worst.check.name(),
-        about_whom(worst),
+        affected_suffix(worst),
         worst.why
     );
     if let Some(all) = alike.count.filter(|all| all.findings > 1) {

@@ -4,7 +4,7 @@ use rebound_batch::compare::{Metric, Unit};
 use rebound_sim::results::{FigureApart, SweepReport};
 
 use crate::render::html::{Cell, Markup, Table, command, markup};
-use crate::render::report::replay;
+use crate::render::report::command_line;
 use crate::render::text::format::{grouped, short_span};
 
 /// The minimum z-score of a difference. Over all metrics, fewer than 1 in 100 sweeps reach it by
@@ -72,7 +72,7 @@ fn note(report: &SweepReport) -> Markup {
     let compared: Vec<&str> = compared.map(Metric::words).collect();
     let cause = report.flagged_seeds.first.first().map(|seed| {
         let scenario = (&*report.scenario_path, &*report.scenario);
-        let line = replay::about("cause", scenario, seed, &report.behaviour);
+        let line = command_line::for_seed("cause", scenario, seed, &report.behaviour);
         markup!(
             " This command finds the root cause of one run: {}",
             command(&line)

@@ -7,7 +7,7 @@ mod summary;
 use rebound_batch::across::Followed;
 use rebound_sim::results::SweepReport;
 
-use super::{followed, look};
+use super::{assets, baseline};
 use crate::render::html::Page;
 pub use summary::verdict;
 
@@ -24,7 +24,7 @@ pub fn page(report: &SweepReport, since: &[Followed]) -> String {
     };
     let body = [
         summary::heading(report),
-        followed::section(since),
+        baseline::section(since),
         charts::verdicts(report),
         summary::facts(report),
         summary::findings(report),
@@ -38,8 +38,8 @@ pub fn page(report: &SweepReport, since: &[Followed]) -> String {
         title: &summary::title(report),
         body: body.into_iter().collect(),
         data: map.and_then(|map| charts::map_data(report, map)),
-        styles: look::STYLES,
-        scripts: look::SCRIPTS,
+        styles: assets::STYLES,
+        scripts: assets::SCRIPTS,
     }
     .render()
 }

@@ -3,9 +3,9 @@
 use rebound_sim::results::{SeedList, SweepReport, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
-use crate::render::report::replay;
-use crate::render::text::format::{Figures, grouped, share, unconfirmed};
-use crate::render::text::summary::{Answer, step_count};
+use crate::render::report::command_line;
+use crate::render::text::format::{Figures, grouped, share, unvalidated};
+use crate::render::text::summary::{Opening, step_count};
 
 /// Returns the page title.
 pub fn title(report: &SweepReport) -> String {
@@ -31,7 +31,7 @@ pub fn heading(report: &SweepReport) -> Markup {
         grouped(requested_seeds(report))
     );
     let mut html = html::heading(&title(report), &below);
-    let answer = Answer::of_sweep(report);
+    let answer = Opening::of_sweep(report);
     html.push(html::answer(&answer.caveats, &answer.impact));
     html
 }
@@ -84,7 +84,7 @@ pub fn facts(report: &SweepReport) -> Markup {
         ));
     }
     if let Some(what) = &report.not_compared {
-        facts.push(("from source", text(unconfirmed(what))));
+        facts.push(("from source", text(unvalidated(what))));
     }
     html::facts(&facts)
 }
@@ -192,7 +192,7 @@ fn lowest(what: &str, seeds: &SeedList) -> Markup {
 
 /// Returns the `rebound replay` command for a seed.
 pub fn replay_line(report: &SweepReport, seed: &str) -> String {
-    replay::line(
+    command_line::replay(
         &report.scenario_path,
         &report.scenario,
         seed,

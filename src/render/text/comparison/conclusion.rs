@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison, Unit};
 use rebound_sim::results::Verdicts;
 
-use super::rows::{Row, change, spread, sum};
+use super::rows::{ComparisonRow, change, spread, sum};
 use crate::render::text::format::{count, counts, grouped};
 use crate::render::text::summary::step_count;
 
@@ -38,12 +38,12 @@ pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
 }
 
 /// Returns a row for each check, with the number of runs that it flagged under each behaviour.
-pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<Row> {
+pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let row = |check: &str| {
         let found = scenario.behaviours.iter();
         let found = found.map(|one| one.findings.get(check));
         let runs = found.map(|found| found.map_or(0, |found| found.runs));
-        Row {
+        ComparisonRow {
             label: check.to_owned(),
             cells: runs.map(grouped).collect(),
             values: Vec::new(),

@@ -9,7 +9,7 @@ use rebound_sim::results::{GroupReport, ServiceReport};
 use crate::render::text::format::{grouped, share, short_span};
 
 /// A labelled row with a cell for each behaviour.
-pub struct Row {
+pub struct ComparisonRow {
     pub label: String,
     pub cells: Vec<String>,
     /// The numeric value of each cell. Empty if the cells are not single values.
@@ -57,7 +57,7 @@ fn statistics_of(metric: Metric) -> Statistics {
 }
 
 /// Returns the rows of a scenario's main table.
-pub fn figures(scenario: &ScenarioComparison) -> Vec<Row> {
+pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let columns = &scenario.behaviours;
     let mut rows = Vec::new();
     for metric in Metric::ALL {
@@ -69,7 +69,7 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<Row> {
         let unit = metric.unit();
         let mut row = |statistic: &str, cell: &dyn Fn(&BehaviourColumn) -> (f64, String)| {
             let (values, cells) = columns.iter().map(cell).unzip();
-            rows.push(Row {
+            rows.push(ComparisonRow {
                 label: format!("{}{statistic}", metric.words()),
                 cells,
                 values,
@@ -115,7 +115,7 @@ pub fn sum(column: &BehaviourColumn, metric: Metric) -> u64 {
 }
 
 /// Returns percentiles of the outages over all clients of all runs.
-fn client_outages(columns: &[BehaviourColumn]) -> Vec<Row> {
+fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
     type Of = fn(&BehaviourColumn) -> Spread;
     let kinds: [(&str, Of); 2] = [
@@ -128,7 +128,7 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<Row> {
             ("p99", |spread| spread.p99),
         ] {
             let outages = || columns.iter().map(|column| pick(of(column)));
-            rows.push(Row {
+            rows.push(ComparisonRow {
                 label: format!("a client's {kind} outage, {statistic}"),
                 cells: outages().map(|ns| value(Unit::Nanos, ns)).collect(),
                 values: outages().map(|ns| ns as f64).collect(),
@@ -140,7 +140,7 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<Row> {
 
 /// Returns each client group's latencies over all runs and, if there are several groups, its
 /// longest outage.
-fn service(columns: &[BehaviourColumn]) -> Vec<Row> {
+fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
     type Pick = fn(&ServiceReport) -> u64;
     let latencies: [(&str, Pick); 4] = [
         ("latency, p50", |service| service.latency.p50_ns),
@@ -175,7 +175,7 @@ fn service(columns: &[BehaviourColumn]) -> Vec<Row> {
             };
             for (statistic, pick) in latencies.into_iter().chain(several.then_some(outage)) {
                 let values = || all().map(|service| pick(&service));
-                rows.push(Row {
+                rows.push(ComparisonRow {
                     label: format!("{prefix}{kind} {statistic}"),
                     cells: values().map(|ns| value(Unit::Nanos, ns)).collect(),
                     values: values().map(|ns| ns as f64).collect(),
@@ -187,7 +187,7 @@ fn service(columns: &[BehaviourColumn]) -> Vec<Row> {
 }
 
 /// Returns a row for each error code.
-fn errors(columns: &[BehaviourColumn]) -> Vec<Row> {
+fn errors(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
     let mut codes: Vec<&String> = columns.iter().flat_map(|c| c.errors.keys()).collect();
     codes.sort_unstable();
     codes.dedup();
@@ -199,7 +199,7 @@ fn errors(columns: &[BehaviourColumn]) -> Vec<Row> {
                     .iter()
                     .map(|column| column.errors.get(code).copied().unwrap_or(0))
             };
-            Row {
+            ComparisonRow {
                 label: format!("{code} errors, all runs"),
                 cells: counts().map(grouped).collect(),
                 values: counts().map(|count| count as f64).collect(),
@@ -209,7 +209,7 @@ fn errors(columns: &[BehaviourColumn]) -> Vec<Row> {
 }
 
 /// Returns each behaviour's difference from the baseline, for the metrics in which any differs.
-pub fn differences(scenario: &ScenarioComparison) -> Vec<Row> {
+pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let others = scenario.behaviours.get(1..).unwrap_or_default();
     let of = |column: &BehaviourColumn, metric: Metric| {
         let all = column.against_first.as_ref()?;
@@ -221,7 +221,7 @@ pub fn differences(scenario: &ScenarioComparison) -> Vec<Row> {
             let matters = |d: Difference| d.low != 0.0 || d.high != 0.0 || d.mean != 0.0;
             others.iter().any(|c| of(c, *metric).is_some_and(matters))
         })
-        .map(|metric| Row {
+        .map(|metric| ComparisonRow {
             label: metric.words().to_owned(),
             cells: others
                 .iter()

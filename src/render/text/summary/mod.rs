@@ -1,8 +1,8 @@
 //! The opening of every report: the impact on the application, with caveats and warnings.
 
-mod answer;
 mod layout;
+mod opening;
 pub mod warnings;
 
-pub use answer::{Answer, step_count};
-pub use layout::{Layout, paragraph};
+pub use layout::{ScreenLayout, paragraph};
+pub use opening::{Opening, step_count};

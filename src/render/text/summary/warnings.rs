@@ -79,7 +79,7 @@ pub fn of_result(plan: &Plan, groups: &[GroupReport], writes: &Writes) -> Vec<St
 pub fn text(out: &Output, warning: &str) -> String {
     const LABEL: &str = "warning:";
     let text = paragraph(&format!("{LABEL} {warning}"), "");
-    text.replacen(LABEL, &out.paint(Style::Doubtful, LABEL), 1)
+    text.replacen(LABEL, &out.paint(Style::Warning, LABEL), 1)
 }
 
 /// Returns the preset of a simulated group of clients.

@@ -3,12 +3,17 @@
 use rebound_sim::scenario::{shell_path, shell_word};
 
 /// Returns the `rebound replay` command.
-pub fn line(path: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
-    about("replay", (path, scenario), seed, behaviour)
+pub fn replay(path: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
+    for_seed("replay", (path, scenario), seed, behaviour)
 }
 
 /// Returns `rebound COMMAND` for a seed. `path` is empty in reports from older versions.
-pub fn about(command: &str, (path, scenario): (&str, &str), seed: &str, behaviour: &str) -> String {
+pub fn for_seed(
+    command: &str,
+    (path, scenario): (&str, &str),
+    seed: &str,
+    behaviour: &str,
+) -> String {
     let file = if path.is_empty() {
         format!("{scenario}.json")
     } else {

@@ -109,7 +109,7 @@ mod tests {
     }"#;
 
     #[test]
-    fn a_fault_is_found_if_it_can_be_only_one() {
+    fn a_fault_is_located_only_if_unambiguous() {
         let plan = parse(SCENARIO, "w.json").expect("a scenario");
         let fault = |kind, of, node: u32, seconds| Record {
             at: Time::ZERO + Duration::secs(seconds),

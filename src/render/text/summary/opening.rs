@@ -10,19 +10,19 @@ use rebound_sim::results::{
 
 use crate::render::text::format::{count, counts, grouped, share, short_span};
 
-/// The most steps that an answer explains. It counts the others.
+/// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
 
 /// The opening paragraphs of a report.
-pub struct Answer {
+pub struct Opening {
     /// Paragraphs on requested events that did not happen, the most serious first.
     pub caveats: Vec<String>,
     /// The effect on the application.
     pub impact: String,
 }
 
-impl Answer {
-    pub fn of_run(report: &RunReport) -> Answer {
+impl Opening {
+    pub fn of_run(report: &RunReport) -> Opening {
         let mut caveats = Vec::new();
         if let Some(stop) = &report.stopped {
             caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
@@ -49,13 +49,13 @@ impl Answer {
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
         };
-        Answer {
+        Opening {
             caveats,
             impact: totals.impact(),
         }
     }
 
-    pub fn of_sweep(report: &SweepReport) -> Answer {
+    pub fn of_sweep(report: &SweepReport) -> Opening {
         let runs = report.verdicts.total();
         let mut caveats = Vec::new();
         if let Some(stop) = &report.stopped {
@@ -106,7 +106,7 @@ impl Answer {
                 totals.impact()
             ),
         };
-        Answer { caveats, impact }
+        Opening { caveats, impact }
     }
 
     /// Returns all paragraphs in the order in which they are read.

@@ -7,32 +7,32 @@ use rebound_sim::scenario::{ScenarioError, plain};
 
 /// A file, with an optional position in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct SourceLocation {
     /// The path with `/` separators. It is relative if the file is inside the repository.
     pub file: String,
     /// The one-based line and column, if known.
     pub position: Option<(usize, usize)>,
 }
 
-impl Place {
+impl SourceLocation {
     /// Returns the location of a whole file.
-    pub fn of(file: impl AsRef<Path>) -> Place {
-        Place {
+    pub fn of(file: impl AsRef<Path>) -> SourceLocation {
+        SourceLocation {
             file: repository_path(file.as_ref()),
             position: None,
         }
     }
 
     /// Returns the location of a scenario error.
-    pub fn of_error(error: &ScenarioError) -> Place {
-        Place {
+    pub fn of_error(error: &ScenarioError) -> SourceLocation {
+        SourceLocation {
             position: error.position,
-            ..Place::of(&error.file)
+            ..SourceLocation::of(&error.file)
         }
     }
 
     /// Formats the location as `file:line`.
-    pub fn shown(&self) -> String {
+    pub fn file_and_line(&self) -> String {
         let file = plain(&self.file);
         match self.position {
             Some((line, _)) => format!("{file}:{line}"),
@@ -41,11 +41,11 @@ impl Place {
     }
 }
 
-impl From<&Location> for Place {
-    fn from(location: &Location) -> Place {
-        Place {
+impl From<&Location> for SourceLocation {
+    fn from(location: &Location) -> SourceLocation {
+        SourceLocation {
             position: location.position,
-            ..Place::of(&location.file)
+            ..SourceLocation::of(&location.file)
         }
     }
 }
@@ -117,13 +117,17 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_shown_on_one_line() {
-        let mut place = Place {
+    fn a_location_is_formatted_on_one_line() {
+        let mut place = SourceLocation {
             position: Some((3, 1)),
-            ..Place::of("s/a\nb.json")
+            ..SourceLocation::of("s/a\nb.json")
         };
-        assert!(place.shown().ends_with("a\\nb.json:3"), "{}", place.shown());
+        assert!(
+            place.file_and_line().ends_with("a\\nb.json:3"),
+            "{}",
+            place.file_and_line()
+        );
         place.position = None;
-        assert!(place.shown().ends_with("a\\nb.json"));
+        assert!(place.file_and_line().ends_with("a\\nb.json"));
     }
 }

@@ -13,15 +13,15 @@ use rebound_sim::trace::{Event, FaultKind, NoTrace, Record};
 use rebound_sim::valkey::{Behaviour, ClusterEvent, Note as NodeNote};
 use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
-use super::place::Place;
-use super::written;
-use crate::render::text::format::{about_whom, grouped, instant};
-use crate::render::text::table::Align::{Left, Right};
+use super::json_path;
+use super::location::SourceLocation;
+use crate::render::text::format::{affected_suffix, grouped, instant};
+use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::table::TextTable;
 
 /// A run that reproduces a problem.
 #[derive(Clone, Debug)]
-pub struct Shown {
+pub struct Reproducer {
     pub seed: u64,
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
@@ -31,23 +31,23 @@ pub struct Shown {
 
 /// A finding and the events around it.
 #[derive(Clone, Debug)]
-pub struct Story {
+pub struct Explanation {
     /// The check, with the affected client and command.
     pub title: String,
     /// The finding's own explanation.
     pub why: String,
     /// The events, in chronological order.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ExplanationStep>,
     /// The number of events omitted from the middle of `steps`.
     pub left_out: u64,
     /// The location in the scenario of the last fault or operator step before the finding, or else
     /// of the first one.
-    pub origin: Option<Place>,
+    pub origin: Option<SourceLocation>,
 }
 
 /// One event of an explanation.
 #[derive(Clone, Debug)]
-pub struct Step {
+pub struct ExplanationStep {
     /// The virtual time in nanoseconds.
     pub at_ns: u64,
     /// The name of the host, which is the subject of `words`.
@@ -55,7 +55,7 @@ pub struct Step {
     /// The rest of the sentence.
     pub words: String,
     /// The location in the scenario of the step, or else of the host.
-    pub place: Place,
+    pub place: SourceLocation,
 }
 
 /// The number of steps kept from the start of the run, before the finding, and after it.
@@ -63,7 +63,7 @@ const FIRST: usize = 10;
 const LAST: usize = 20;
 const AFTER: usize = 10;
 
-impl Shown {
+impl Reproducer {
     /// Returns the `rebound replay` command for the run.
     pub fn replay(&self) -> String {
         replay_command(&self.plan, self.behaviour, self.seed)
@@ -73,7 +73,7 @@ impl Shown {
     ///
     /// # Errors
     /// If the model panics.
-    pub fn story(&self) -> Result<Option<Story>, Error> {
+    pub fn explain(&self) -> Result<Option<Explanation>, Error> {
         let case = Case {
             plan: Arc::clone(&self.plan),
             behaviour: self.behaviour,
@@ -104,7 +104,7 @@ impl Shown {
         };
         let mut sink = StorySink::new(&self.plan, self.behaviour, filter, picker);
         case.run(&mut sink)?;
-        Ok(Some(sink.finish().into_story()))
+        Ok(Some(sink.finish().into_explanation()))
     }
 }
 
@@ -148,7 +148,9 @@ impl StepPicker<'_> {
     fn found(&self) -> PickedStep {
         let client = self.finding.client.as_deref();
         PickedStep {
-            origin: Some(client.map_or("checks".to_owned(), |name| written::host(self.plan, name))),
+            origin: Some(
+                client.map_or("checks".to_owned(), |name| json_path::host(self.plan, name)),
+            ),
             ..PickedStep::from(StoryLine {
                 at_ns: self.finding.at_ns,
                 kind: StoryKind::Command,
@@ -161,18 +163,18 @@ impl StepPicker<'_> {
         }
     }
 
-    fn into_story(mut self) -> Story {
+    fn into_explanation(mut self) -> Explanation {
         let json = std::fs::read_to_string(&self.plan.path).ok();
         let place = |path: &str| {
             let location = Location::inside(Path::new(&self.plan.path), json.as_deref(), path);
-            Place::from(&location)
+            SourceLocation::from(&location)
         };
         let origin = self.origin().map(place);
         let at_ns = self.finding.at_ns;
         let here = self.steps.partition_point(|step| step.line.at_ns <= at_ns);
         self.steps.insert(here, self.found());
         let left_out = cut(&mut self.steps, here + 1);
-        Story {
+        Explanation {
             title: title(self.finding),
             why: self.finding.why.clone(),
             steps: self
@@ -198,9 +200,9 @@ impl From<StoryLine> for PickedStep {
 }
 
 impl PickedStep {
-    fn to_step(&self, plan: &Plan, place: impl Fn(&str) -> Place) -> Step {
+    fn to_step(&self, plan: &Plan, place: impl Fn(&str) -> SourceLocation) -> ExplanationStep {
         let line = &self.line;
-        Step {
+        ExplanationStep {
             at_ns: line.at_ns,
             who: plain(&line.who),
             words: plain(&match self.alike {
@@ -209,7 +211,7 @@ impl PickedStep {
             }),
             place: match &self.origin {
                 Some(origin) => place(origin),
-                None => place(&written::host(plan, &line.who)),
+                None => place(&json_path::host(plan, &line.who)),
             },
         }
     }
@@ -254,7 +256,7 @@ impl LineSink for StepPicker<'_> {
         }
         let origin = trigger
             .filter(|_| !is_command)
-            .and_then(|record| written::origin(self.plan, record));
+            .and_then(|record| json_path::origin(self.plan, record));
         self.steps.push(PickedStep {
             path,
             origin,
@@ -298,12 +300,12 @@ fn is_state_change(event: &Event) -> bool {
 
 /// Formats a title such as `bounce (app/3, GET #7)`.
 fn title(finding: &Finding) -> String {
-    format!("{}{}", finding.check.name(), about_whom(finding))
+    format!("{}{}", finding.check.name(), affected_suffix(finding))
 }
 
-impl Story {
+impl Explanation {
     /// Returns the title and the explanation on one line.
-    pub fn lead(&self) -> String {
+    pub fn headline(&self) -> String {
         plain(&format!("{}: {}", self.title, self.why))
     }
 
@@ -322,7 +324,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_stories_are_cut_in_the_middle() {
+    fn long_explanations_are_cut_in_the_middle() {
         let step = |at_ns| {
             PickedStep::from(StoryLine {
                 at_ns,
