@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use rebound_batch::Error;
 use rebound_batch::files::FileError;
-use rebound_batch::guard::Panic;
+use rebound_batch::panics::Panic;
 use rebound_batch::verify::mismatch;
 use rebound_conform::live::LiveError;
 use rebound_sim::results::{RunReport, Verdict};

@@ -19,7 +19,7 @@ use exit::{Exit, Failure};
 use output::{Output, print_message};
 
 fn main() -> ExitCode {
-    if let Some(code) = rebound_conform::live::become_server::if_asked(print_message) {
+    if let Some(code) = rebound_conform::live::trampoline::exec_if_requested(print_message) {
         return code.into();
     }
     let cli = match cli::parse() {

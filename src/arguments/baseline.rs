@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use rebound_batch::across::{Course, Followed, Sightings, are_of, follow};
+use rebound_batch::baseline::{
+    FindingStatus, ReportFindings, TrackedFinding, check_scenario, follow,
+};
 use rebound_sim::results::SweepReport;
 
 use super::input::{ReportInput, read_input};
@@ -46,7 +48,7 @@ impl BaselineArguments {
     ///
     /// # Errors
     /// If a file is not a run or sweep of `scenario`, or `=known` is given without `--since`.
-    pub fn load(&self, scenario: &str) -> Result<Vec<Sightings>, Failure> {
+    pub fn load(&self, scenario: &str) -> Result<Vec<ReportFindings>, Failure> {
         if self.exit_zero_on_findings == Some(ExitZeroOn::Known) && self.since.is_empty() {
             return Err(Failure::usage(
                 "--exit-zero-on-findings=known: expected --since FILE with the known findings",
@@ -54,13 +56,18 @@ impl BaselineArguments {
         }
         let earlier = self.since.iter().map(|path| read_findings(path));
         let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
-        are_of(&earlier, scenario)?;
+        check_scenario(&earlier, scenario)?;
         Ok(earlier)
     }
 
     /// Returns whether a flagged sweep with these findings fails the command.
-    pub fn fails(&self, statuses: &[Followed]) -> bool {
-        let is_new = |finding: &Followed| matches!(finding.course, Course::New | Course::Regressed);
+    pub fn fails(&self, statuses: &[TrackedFinding]) -> bool {
+        let is_new = |finding: &TrackedFinding| {
+            matches!(
+                finding.course,
+                FindingStatus::New | FindingStatus::Regressed
+            )
+        };
         match self.exit_zero_on_findings {
             None => true,
             Some(ExitZeroOn::All) => false,
@@ -71,14 +78,14 @@ impl BaselineArguments {
 
 /// Labels each finding as new, ongoing, regressed or resolved. The result is empty if there is no
 /// earlier report.
-pub fn classify(earlier: &[Sightings], report: &SweepReport) -> Vec<Followed> {
+pub fn classify(earlier: &[ReportFindings], report: &SweepReport) -> Vec<TrackedFinding> {
     match earlier {
         [] => Vec::new(),
         earlier => follow(earlier, &report.into()),
     }
 }
 
-fn read_findings(path: &Path) -> Result<Sightings, Failure> {
+fn read_findings(path: &Path) -> Result<ReportFindings, Failure> {
     match read_input(path)? {
         ReportInput::Document(document) => findings_of(&document, path),
         ReportInput::Scenario | ReportInput::Folder => Err(Failure::usage(format!(
@@ -89,7 +96,7 @@ fn read_findings(path: &Path) -> Result<Sightings, Failure> {
 }
 
 /// Returns the findings of a run or a sweep. Any other document is an error.
-pub fn findings_of(document: &Document, path: &Path) -> Result<Sightings, Failure> {
+pub fn findings_of(document: &Document, path: &Path) -> Result<ReportFindings, Failure> {
     match document {
         Document::Run(run) => Ok((&run.report).into()),
         Document::Sweep(report) => Ok((&**report).into()),

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::path::Path;
 
 use rebound_batch::stored::{Stored, inspect, is_checkpoint};
-use rebound_sim::scenario::{nearest, phrase};
+use rebound_sim::scenario::{nearest, reword_serde_error};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -232,7 +232,7 @@ fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: DocumentKind) -> Result<
         format!(
             "is not a valid {:?} document: {} (line {}, column {})",
             kind.schema(),
-            phrase(&error.to_string()),
+            reword_serde_error(&error.to_string()),
             error.line(),
             error.column()
         )

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_engine::Duration;
 use rebound_sim::results::RecordedChoices;
 use rebound_sim::valkey::Behaviour;
@@ -55,7 +55,7 @@ pub struct SeededRunArguments {
 
 impl SeededRunArguments {
     /// Loads the selected run.
-    pub fn case(&self) -> Result<Case, Failure> {
+    pub fn case(&self) -> Result<RunSpec, Failure> {
         self.run.case(self.seed)
     }
 }
@@ -64,14 +64,14 @@ impl RunArguments {
     pub const DEFAULT_SEED: u64 = 1;
 
     /// Loads the scenario, behaviour and schedule for `seed`, or the session if the file is one.
-    pub fn case(&self, seed: Option<u64>) -> Result<Case, Failure> {
+    pub fn case(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
         if session::is_session(&self.scenario) {
             return self.session(seed);
         }
         let mut target = self.behaviour.clone();
         target.servers.stop_at = self.stop_at;
         let (plan, behaviour) = load(&self.scenario, target.name()?)?;
-        let mut case = Case {
+        let mut case = RunSpec {
             plan,
             behaviour,
             seed: seed.unwrap_or(RunArguments::DEFAULT_SEED),
@@ -85,7 +85,7 @@ impl RunArguments {
 
     /// Loads a session. Its seed and behaviour are fixed, but the options may repeat them, as
     /// printed replay commands do.
-    fn session(&self, seed: Option<u64>) -> Result<Case, Failure> {
+    fn session(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
         let (behaviour, case) = (self.behaviour.find()?, session::read(&self.scenario)?);
         if seed.is_some_and(|seed| seed != case.seed) {
             session::reject(&case, &format!("a seed other than {}", case.seed))?;
@@ -103,7 +103,7 @@ impl RunArguments {
     }
 }
 
-fn read_schedule(path: &Path, case: &Case) -> Result<RecordedChoices, Failure> {
+fn read_schedule(path: &Path, case: &RunSpec) -> Result<RecordedChoices, Failure> {
     let loaded = rebound_batch::schedule::read(path, case)?;
     for stream in &loaded.unconverted {
         print_message(&format!(

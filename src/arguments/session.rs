@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use rebound_batch::files;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_serve::{Session, SessionFile, WireReport};
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::quoted;
@@ -27,10 +27,10 @@ pub fn is_session(path: &Path) -> bool {
 
 /// Converts a session into a run whose replay commands name `file`. Returns `None` if the servers
 /// do not repeat their recorded replies.
-pub fn to_case(session: Session, file: &str) -> Option<(Case, WireReport)> {
+pub fn to_case(session: Session, file: &str) -> Option<(RunSpec, WireReport)> {
     let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
     let (plan, wire) = session.judge(file)?;
-    let case = Case {
+    let case = RunSpec {
         plan,
         behaviour,
         seed,
@@ -40,7 +40,7 @@ pub fn to_case(session: Session, file: &str) -> Option<(Case, WireReport)> {
 }
 
 /// Loads the run that a session file records.
-pub fn read(path: &Path) -> Result<Case, Failure> {
+pub fn read(path: &Path) -> Result<RunSpec, Failure> {
     let shown = path.display().to_string();
     let invalid = |why: &str| Failure::usage(format!("{shown}: {why}"));
     let file: SessionFile = files::read_json(path, "a session")?;
@@ -71,7 +71,7 @@ pub fn needs_scenario(path: &str, feature: &str) -> Failure {
 }
 
 /// Fails if `case` is a session, because `feature` needs a scenario.
-pub fn reject(case: &Case, feature: &str) -> Result<(), Failure> {
+pub fn reject(case: &RunSpec, feature: &str) -> Result<(), Failure> {
     match case.plan.visit {
         Some(_) => Err(needs_scenario(&case.plan.path, feature)),
         None => Ok(()),

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use rebound_engine::{Duration, Time};
-use rebound_view::Window;
+use rebound_view::TimeWindow;
 
 use crate::exit::Failure;
 
@@ -34,9 +34,9 @@ impl WindowArguments {
     }
 
     /// Like [`times`](Self::times), in the form that an HTML diagram takes.
-    pub fn window(self) -> Result<Window, Failure> {
+    pub fn window(self) -> Result<TimeWindow, Failure> {
         let (from, _) = self.times()?;
-        Ok(Window {
+        Ok(TimeWindow {
             from: from.nanos(),
             until: self.until.map(Duration::as_nanos),
         })

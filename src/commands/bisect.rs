@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use rebound_batch::bisect::{RuleTried, Tried, Turned};
+use rebound_batch::bisect::{BehaviourRuns, RuleSwap, VersionBoundary};
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
 
@@ -85,7 +85,7 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
         )));
         text.push_str(&rules(turn, report.seeds));
     }
-    let (fixes, others): (Vec<&Tried>, Vec<&Tried>) =
+    let (fixes, others): (Vec<&BehaviourRuns>, Vec<&BehaviourRuns>) =
         (report.remedies.iter()).partition(|tried| tried.runs == 0 && tried.inconclusive == 0);
     text.push_str(&heading(&format!(
         "Remedies, each added to {}",
@@ -96,8 +96,8 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
     text
 }
 
-fn remedy_names(tried: &[&Tried]) -> String {
-    let remedy = |tried: &&Tried| {
+fn remedy_names(tried: &[&BehaviourRuns]) -> String {
+    let remedy = |tried: &&BehaviourRuns| {
         let name = tried.behaviour.rsplit('+').next().unwrap_or_default();
         name.to_owned()
     };
@@ -107,8 +107,8 @@ fn remedy_names(tried: &[&Tried]) -> String {
     }
 }
 
-fn version_rows(tried: &[Tried], seeds: u64) -> String {
-    let line = |tried: &Tried| {
+fn version_rows(tried: &[BehaviourRuns], seeds: u64) -> String {
+    let line = |tried: &BehaviourRuns| {
         let mut text = format!("{} of {}", grouped(tried.runs), grouped(seeds));
         if tried.inconclusive > 0 {
             text.push_str(&format!(", {} inconclusive", grouped(tried.inconclusive)));
@@ -119,10 +119,10 @@ fn version_rows(tried: &[Tried], seeds: u64) -> String {
 }
 
 /// Lists the rules that fix or introduce the finding in isolation, and counts the others.
-fn rules(turn: &Turned, seeds: u64) -> String {
-    let matters = |rule: &&RuleTried| rule.runs_cured == 0 || rule.runs_broken > 0;
+fn rules(turn: &VersionBoundary, seeds: u64) -> String {
+    let matters = |rule: &&RuleSwap| rule.runs_cured == 0 || rule.runs_broken > 0;
     let (with, without) = (&turn.with, &turn.without);
-    let describe = |rule: &RuleTried| {
+    let describe = |rule: &RuleSwap| {
         let fixes = match rule.runs_cured {
             0 => format!("this change fixes {with}"),
             left => format!("with this change, {with} still fails in {left} of {seeds} runs"),

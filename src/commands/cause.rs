@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use clap::Args;
 use rebound_batch::CauseReport;
-use rebound_batch::cause::{ChoiceTried, Point, Turn, differ};
-use rebound_batch::verify::Case;
+use rebound_batch::cause::{ChoiceAblation, CurvePoint, DecisiveInterval, differ_significantly};
+use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
 
 use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
@@ -42,12 +42,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 ///
 /// # Errors
 /// If the run has no finding, or the model panics.
-pub fn of(case: &Case, out: &Output) -> Result<CauseReport, Failure> {
+pub fn of(case: &RunSpec, out: &Output) -> Result<CauseReport, Failure> {
     analyse(case, None, rebound_batch::available_threads(), out)
 }
 
 fn analyse(
-    case: &Case,
+    case: &RunSpec,
     check: Option<CheckId>,
     threads: usize,
     out: &Output,
@@ -87,7 +87,7 @@ fn text(report: &CauseReport) -> String {
 
 /// Describes the time from which every continuation reproduces the finding.
 fn inevitable_since(report: &CauseReport) -> String {
-    let certain = |point: &&Point| point.alike == report.futures;
+    let certain = |point: &&CurvePoint| point.alike == report.futures;
     let last_open = report.curve.iter().rposition(|point| !certain(&point));
     let inevitable = match last_open {
         None => return "from the start: every other seed reproduces it".to_owned(),
@@ -113,7 +113,7 @@ fn curve(report: &CauseReport) -> String {
         // neighbours.
         let next = report.curve.get(index + 1).map(|next| next.alike);
         let differs = |other: Option<u64>| {
-            other.is_none_or(|other| differ(other, point.alike, report.futures))
+            other.is_none_or(|other| differ_significantly(other, point.alike, report.futures))
         };
         if index > 1 && !differs(last) && !differs(next) {
             continue;
@@ -129,7 +129,7 @@ fn curve(report: &CauseReport) -> String {
     heading + &table.render()
 }
 
-fn describe_turn(turn: &Turn, futures: u64) -> String {
+fn describe_turn(turn: &DecisiveInterval, futures: u64) -> String {
     let when = match turn.until_ns {
         0 => "before the run".to_owned(),
         _ => format!("at {}", instant(turn.from_ns)),
@@ -150,7 +150,7 @@ fn describe_turn(turn: &Turn, futures: u64) -> String {
 }
 
 /// Lists choices that were reset to their defaults: all needed ones, then a few of the others.
-fn describe_choices(heading: &str, choices: &[ChoiceTried]) -> String {
+fn describe_choices(heading: &str, choices: &[ChoiceAblation]) -> String {
     const MAX_UNNEEDED: usize = 3;
     if choices.is_empty() {
         return String::new();

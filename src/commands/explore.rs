@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use rebound_batch::files;
 use rebound_explore::{
-    Asked, Bounds, Counterexample, ExploreOptions, ExploreReport, Explored, Limit, Stopped, browse,
+    Bounds, CheckVerdict, Counterexample, EarlyStop, ExploreOptions, ExploreReport,
+    RequestedBounds, StopReason, browse,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
@@ -65,7 +66,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let options = ExploreOptions {
         plan,
         behaviour,
-        asked: Asked {
+        asked: RequestedBounds {
             clients: arguments.clients,
             commands: arguments.commands,
             losses: arguments.losses,
@@ -122,7 +123,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         report.behaviour,
         bounds(&report.bounds)
     );
-    let (broken, holding): (Vec<&Explored>, Vec<&Explored>) = report
+    let (broken, holding): (Vec<&CheckVerdict>, Vec<&CheckVerdict>) = report
         .checks
         .iter()
         .partition(|check| check.broken.is_some());
@@ -168,11 +169,11 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
 }
 
 /// Explains why the search stopped, and estimates the cost of going deeper.
-fn describe_stop(arguments: &Arguments, stopped: Stopped) -> String {
+fn describe_stop(arguments: &Arguments, stopped: EarlyStop) -> String {
     let why = match stopped.by {
-        Limit::States => format!("It reached --states {}.", arguments.states),
-        Limit::Memory => format!("It reached --memory {}.", arguments.memory),
-        Limit::Interrupt => "It was interrupted.".to_owned(),
+        StopReason::States => format!("It reached --states {}.", arguments.states),
+        StopReason::Memory => format!("It reached --memory {}.", arguments.memory),
+        StopReason::Interrupt => "It was interrupted.".to_owned(),
     };
     let states = match stopped.estimate {
         None => return why,
@@ -186,7 +187,7 @@ fn describe_stop(arguments: &Arguments, stopped: Stopped) -> String {
 }
 
 /// Formats a list such as `bounce, lost-write or stuck-client`.
-fn join_with_or(checks: &[&Explored]) -> String {
+fn join_with_or(checks: &[&CheckVerdict]) -> String {
     let names: Vec<&str> = checks.iter().map(|check| check.check.name()).collect();
     match names.as_slice() {
         [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),

@@ -1,7 +1,7 @@
 //! `rebound policies`: lists the simulated client libraries and the sources of their parameters.
 
 use clap::Args;
-use rebound_sim::client::{Origin, PRESETS, Parameter, Preset, preset};
+use rebound_sim::client::{PRESETS, ParameterOrigin, Preset, PresetParameter, preset};
 use rebound_sim::scenario::no_such;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -83,13 +83,13 @@ impl From<&'static Preset> for PolicyEntry {
     }
 }
 
-impl From<Parameter> for ParameterEntry {
-    fn from(parameter: Parameter) -> ParameterEntry {
+impl From<PresetParameter> for ParameterEntry {
+    fn from(parameter: PresetParameter) -> ParameterEntry {
         let (origin, place) = match parameter.origin {
-            Origin::Read(place) => ("read", Some(place)),
-            Origin::NotLookedUp => ("not-looked-up", None),
-            Origin::Chosen => ("chosen", None),
-            Origin::Idle => ("without-effect", None),
+            ParameterOrigin::Read(place) => ("read", Some(place)),
+            ParameterOrigin::NotLookedUp => ("not-looked-up", None),
+            ParameterOrigin::Chosen => ("chosen", None),
+            ParameterOrigin::Idle => ("without-effect", None),
         };
         ParameterEntry {
             name: parameter.name,
@@ -173,17 +173,17 @@ fn detail(out: &Output, preset: &Preset) -> String {
     let mut text = description(out, preset);
     text.push('\n');
     let mut table = TextTable::new(2, [Left, Left]);
-    for Parameter {
+    for PresetParameter {
         name,
         value,
         origin,
     } in preset.parameters()
     {
         let origin = match origin {
-            Origin::Read(place) => place,
-            Origin::NotLookedUp => "not looked up",
-            Origin::Chosen => "chosen",
-            Origin::Idle => "without effect here",
+            ParameterOrigin::Read(place) => place,
+            ParameterOrigin::NotLookedUp => "not looked up",
+            ParameterOrigin::Chosen => "chosen",
+            ParameterOrigin::Idle => "without effect here",
         };
         let value = value
             .as_str()

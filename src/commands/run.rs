@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_engine::Duration;
 use rebound_sim::check::RunHistory;
-use rebound_sim::results::{Alike, CheckId, Finding, RunReport, StepReport, Verdict};
+use rebound_sim::results::{CauseGroup, CheckId, Finding, RunReport, StepReport, Verdict};
 use rebound_sim::scenario::{ExpectedVerdict, shell_path};
 use rebound_sim::trace::{NoTrace, Sink};
 
@@ -64,7 +64,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
 /// Executes the run and writes the requested files. It is repeated if it is flagged or `--verify`
 /// is given.
-fn execute(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
+fn execute(arguments: &Arguments, case: &RunSpec) -> Result<RunReport, Failure> {
     let paths = [&arguments.record, &arguments.history];
     for path in paths.into_iter().flatten() {
         files::probe(path)?;
@@ -98,7 +98,7 @@ fn execute(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
 }
 
 /// Returns whether the scenario expects findings under the run's behaviour.
-fn may_be_flagged(case: &Case) -> bool {
+fn may_be_flagged(case: &RunSpec) -> bool {
     case.plan.expect.iter().any(|expectation| {
         expectation.behaviours.contains(&case.behaviour)
             && !matches!(expectation.verdict, ExpectedVerdict::Clean)
@@ -108,7 +108,7 @@ fn may_be_flagged(case: &Case) -> bool {
 /// Executes the run, and saves its schedule for `--record`.
 fn run_and_record(
     arguments: &Arguments,
-    case: &Case,
+    case: &RunSpec,
     sink: &mut dyn Sink,
 ) -> Result<RunReport, Failure> {
     let Some(path) = &arguments.record else {
@@ -120,7 +120,7 @@ fn run_and_record(
     Ok(report)
 }
 
-fn replay_line(case: &Case, schedule: Option<&Path>) -> String {
+fn replay_line(case: &RunSpec, schedule: Option<&Path>) -> String {
     let schedule = schedule.map_or(String::new(), |path| {
         format!(" --schedule {}", shell_path(&path.to_string_lossy()))
     });
@@ -128,7 +128,7 @@ fn replay_line(case: &Case, schedule: Option<&Path>) -> String {
 }
 
 /// Suggests the command to run after this one.
-fn next_command(case: &Case, report: &RunReport) -> Option<String> {
+fn next_command(case: &RunSpec, report: &RunReport) -> Option<String> {
     // A schedule or a session fixes the run, and only `replay` can follow it.
     if case.schedule.is_some() || case.plan.visit.is_some() {
         return None;
@@ -256,7 +256,7 @@ fn add_causes(layout: &mut ScreenLayout, out: &Output, report: &RunReport) {
         return;
     };
     layout.required(truncate(&explain(out, main.worst_first()[0])));
-    let name = |group: &Alike<'_>| {
+    let name = |group: &CauseGroup<'_>| {
         let finding = group.findings[0];
         format!("{} ({})", finding.check.name(), finding.cause)
     };

@@ -1,7 +1,7 @@
 //! `rebound scenarios`: lists the built-in scenarios by topic, or prints one.
 
 use clap::Args;
-use rebound_sim::scenario::{Action, Plan, cut, nearest, quoted};
+use rebound_sim::scenario::{Action, Plan, nearest, quoted, truncate};
 use rebound_sim::valkey::Command;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -182,7 +182,7 @@ fn render(list: &ScenarioList, out: &Output) -> String {
         let summary_width = width::table().saturating_sub(name_width + 5);
         let mut table = TextTable::new(2, [Left, Left]);
         for entry in group {
-            let summary = cut(first_sentence(&entry.description), summary_width);
+            let summary = truncate(first_sentence(&entry.description), summary_width);
             table.push([entry.name, &*summary]);
         }
         text += &table.render();

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time;
 
 use clap::Args;
-use rebound_batch::shrink::Size;
+use rebound_batch::shrink::RunSize;
 use rebound_batch::{ShrinkOptions, ShrinkReport, files};
 use rebound_engine::Duration;
 use rebound_sim::results::CheckId;
@@ -112,7 +112,7 @@ fn text(
     text
 }
 
-fn size(size: &Size) -> String {
+fn size(size: &RunSize) -> String {
     format!(
         "{}, {}, {}, {}, {}, {}",
         count(size.clients, "client"),

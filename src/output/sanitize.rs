@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
-use rebound_sim::scenario::{is_unseen, plain};
+use rebound_sim::scenario::{escape, is_unprintable};
 
 /// Returns whether `text` has only printable ASCII, newlines and tabs. This is the fast path: the
 /// fold has no branch, and is many times faster than decoding characters.
@@ -17,7 +17,7 @@ fn is_plain_ascii(text: &str) -> bool {
 /// Escapes invisible characters, except newlines, tabs and the sequences in `codes`. Callers escape
 /// names themselves, including newlines; this is the safety net.
 pub fn lines<'t>(text: &'t str, codes: &[&str]) -> Cow<'t, str> {
-    let is_control = |char: char| is_unseen(char) && !matches!(char, '\n' | '\t');
+    let is_control = |char: char| is_unprintable(char) && !matches!(char, '\n' | '\t');
     if is_plain_ascii(text) || !text.contains(is_control) {
         return Cow::Borrowed(text);
     }
@@ -51,7 +51,7 @@ pub fn json(json: &str) -> Cow<'_, str> {
     }
     let mut escaped = String::with_capacity(json.len());
     for char in json.chars() {
-        if is_unseen(char) && char != '\n' {
+        if is_unprintable(char) && char != '\n' {
             // All invisible characters are in the Basic Multilingual Plane, so four digits suffice.
             let _ = write!(escaped, "\\u{:04x}", u32::from(char));
         } else {
@@ -67,7 +67,7 @@ const MAX_MESSAGE_CHARS: usize = 1_000;
 /// Escapes a message to one line. An overlong one loses its middle, because its start has the
 /// location and its end what was expected.
 pub fn message(message: &str) -> String {
-    let plain = plain(message);
+    let plain = escape(message);
     let length = plain.chars().count();
     if length <= MAX_MESSAGE_CHARS {
         return plain;
@@ -98,7 +98,7 @@ mod tests {
         let text = "a\u{9b}\u{202e}\u{1b}\n\u{ffff}ä";
         let whole = serde_json::to_string(text).expect("JSON");
         let escaped = json(&whole);
-        assert!(!escaped.contains(is_unseen), "{escaped}");
+        assert!(!escaped.contains(is_unprintable), "{escaped}");
         let again: String = serde_json::from_str(&escaped).expect("JSON");
         assert_eq!(again, text);
     }

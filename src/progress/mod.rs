@@ -4,15 +4,16 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use indicatif::ProgressBar;
-use rebound_batch::check::{CheckError, CheckProgress, Checks};
-use rebound_batch::compare::{CompareProgress, Compared};
-use rebound_batch::swarm::Swarmed;
+use rebound_batch::check::{CheckError, CheckProgress, CheckResults};
+use rebound_batch::compare::{CompareProgress, CompareResult};
+use rebound_batch::swarm::SwarmResult;
 use rebound_batch::{
     CheckOptions, CompareOptions, MutateOptions, MutateProgress, MutateReport, Observer,
-    ShrinkOptions, ShrinkProgress, ShrinkReport, SwarmOptions, SweepOptions, SweepProgress, Swept,
+    ShrinkOptions, ShrinkProgress, ShrinkReport, SwarmOptions, SweepOptions, SweepProgress,
+    SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
-use rebound_sim::scenario::{Plan, plain};
+use rebound_sim::scenario::{Plan, escape};
 use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;
@@ -23,7 +24,7 @@ use crate::render::text::format::{count, rate};
 mod title_bar;
 
 /// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
-pub fn sweep(options: &SweepOptions, out: &Output) -> Result<Swept, Failure> {
+pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let seeds = options.seeds.count();
     let template = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
@@ -32,7 +33,7 @@ pub fn sweep(options: &SweepOptions, out: &Output) -> Result<Swept, Failure> {
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
-pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<Swarmed, Failure> {
+pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<SwarmResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let seeds = options.seeds.count();
     let template = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
@@ -41,7 +42,7 @@ pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<Swarmed, Failure> {
 }
 
 /// Runs a comparison. With a checkpoint, the first Ctrl-C stops it after the seeds in progress.
-pub fn compare(options: &CompareOptions, out: &Output) -> Result<Compared, Failure> {
+pub fn compare(options: &CompareOptions, out: &Output) -> Result<CompareResult, Failure> {
     if options.resume.is_some() {
         interrupts::enable_graceful_stop()?;
     }
@@ -79,7 +80,7 @@ pub fn check(
     options: &CheckOptions,
     servers: Option<&'static Behaviour>,
     out: &Output,
-) -> Result<Checks, CheckError> {
+) -> Result<CheckResults, CheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
     let mut observer = ProgressObserver::new(out, 0, template, &[]);
     match servers {
@@ -228,7 +229,7 @@ impl Observer<CheckProgress> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &CheckProgress) -> ControlFlow<()> {
         self.bar.set_length(progress.of as u64);
         for item in &progress.failed {
-            let scenario = plain(&item.scenario);
+            let scenario = escape(&item.scenario);
             self.bar
                 .println(format!("FAILED  {scenario} under {}", item.behaviour));
         }

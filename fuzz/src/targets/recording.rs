@@ -1,8 +1,8 @@
 //! The `recording` target: parses recordings of real servers, compacts them and compares them with
 //! the model.
 
-use rebound_conform::recording::{Event, Line};
-use rebound_conform::{against_model, cluster, compact, parse, sentinels};
+use rebound_conform::recording::{LineEvent, RecordedLine};
+use rebound_conform::{cluster, compact, compare_recording, parse, sentinels};
 use rebound_sim::valkey::Behaviour;
 
 use super::{MB, Target, assert_explained};
@@ -34,15 +34,15 @@ fn body(text: &str) {
 
 /// Compares a recording with the model. Comparisons that usually run hundreds of seeds run only
 /// one, since all seeds share the scenario.
-fn compare(lines: &[Line]) -> Result<(), String> {
+fn compare(lines: &[RecordedLine]) -> Result<(), String> {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
-    let has_sentinels = |line: &Line| matches!(line.event, Event::Sentinels { .. });
+    let has_sentinels = |line: &RecordedLine| matches!(line.event, LineEvent::Sentinels { .. });
     let compared = if lines.iter().any(has_sentinels) {
-        sentinels::stories(lines, behaviour, 0..1, |_| ()).map(drop)
-    } else if cluster::describes_itself(lines) {
-        cluster::stories(lines, behaviour, 1).map(drop)
+        sentinels::histories(lines, behaviour, 0..1, |_| ()).map(drop)
+    } else if cluster::has_topology(lines) {
+        cluster::histories(lines, behaviour, 1).map(drop)
     } else {
-        against_model(lines, behaviour).map(|agreement| drop(agreement.table()))
+        compare_recording(lines, behaviour).map(|agreement| drop(agreement.table()))
     };
     compared.map_err(|error| error.to_string())
 }

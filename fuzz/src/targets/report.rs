@@ -1,9 +1,9 @@
 //! The `report` target: parses reports and regression seeds.
 
-use rebound_batch::across::{Sightings, follow};
+use rebound_batch::baseline::{ReportFindings, follow};
 use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{CheckReport, Regressions, RunReport, SweepReport};
-use rebound_sim::scenario::phrase;
+use rebound_sim::scenario::reword_serde_error;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -21,12 +21,12 @@ pub(super) const TARGET: Target = Target {
 
 fn body(text: &str) {
     if let Some(run) = read::<RunReport>(text) {
-        let seen = Sightings::from(&run);
+        let seen = ReportFindings::from(&run);
         follow(std::slice::from_ref(&seen), &seen);
     }
     if let Some(sweep) = read::<SweepReport>(text) {
-        let seen = Sightings::from(&sweep);
-        follow(&[seen.clone(), Sightings::default()], &seen);
+        let seen = ReportFindings::from(&sweep);
+        follow(&[seen.clone(), ReportFindings::default()], &seen);
     }
     read::<CompareReport>(text);
     read::<CheckReport>(text);
@@ -44,7 +44,7 @@ fn is_report(text: &str) -> bool {
 fn read<T: DeserializeOwned + Serialize>(text: &str) -> Option<T> {
     match serde_json::from_str::<T>(text) {
         Err(error) => {
-            assert_explained(&phrase(&error.to_string()));
+            assert_explained(&reword_serde_error(&error.to_string()));
             None
         }
         Ok(report) => {

@@ -8,7 +8,7 @@ use rebound_serve::{ClientAction, EndReason, RequestReader, Session, SessionConf
 use rebound_sim::scenario::{Plan, behaviour_named, parse};
 use rebound_sim::trace::Record;
 use rebound_sim::world::Runner;
-use rebound_view::{Filter, Run, Story};
+use rebound_view::{RunState, Story, StoryFilter};
 use serde_json::json;
 
 use super::{MB, Target};
@@ -161,13 +161,13 @@ pub(super) fn replays_identically(session: Session) -> bool {
     let Some((plan, _)) = session.judge("session.json") else {
         return false;
     };
-    let (mut run, mut story) = (Run::new(&plan, behaviour), Story::default());
+    let (mut run, mut story) = (RunState::new(&plan, behaviour), Story::default());
     let mut records: Vec<Record> = Vec::new();
     Runner::new(plan, behaviour).run(seed, &mut records);
-    let filter = Filter::all();
+    let filter = StoryFilter::all();
     for record in &records {
         run.observe(record);
-        story.tell(&run, record, &filter);
+        story.render(&run, record, &filter);
     }
     true
 }

@@ -3,11 +3,11 @@
 
 use std::sync::{Arc, OnceLock};
 
-use rebound_engine::{Schedule, Unnamed};
+use rebound_engine::{Fallback, Schedule};
 use rebound_sim::Runner;
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::{NoTrace, Record, Sink};
-use rebound_view::{Filter, Run, Story};
+use rebound_view::{RunState, Story, StoryFilter};
 
 use super::scenario::generated;
 use super::{MB, Target};
@@ -45,21 +45,21 @@ fn body(text: &str) {
 
 /// A sink that formats the story of a run.
 struct StorySink {
-    run: Run,
+    run: RunState,
     story: Story,
-    filter: Filter,
+    filter: StoryFilter,
 }
 
 impl StorySink {
     /// Creates a sink for the full or the condensed story.
     fn new(plan: &Arc<Plan>, full: bool) -> StorySink {
         StorySink {
-            run: Run::new(plan, plan.behaviour),
+            run: RunState::new(plan, plan.behaviour),
             story: Story::default(),
             filter: if full {
-                Filter::all()
+                StoryFilter::all()
             } else {
-                Filter::story(Vec::new())
+                StoryFilter::story(Vec::new())
             },
         }
     }
@@ -68,14 +68,14 @@ impl StorySink {
 impl Sink for StorySink {
     fn record(&mut self, record: &Record) {
         self.run.observe(record);
-        self.story.tell(&self.run, record, &self.filter);
+        self.story.render(&self.run, record, &self.filter);
     }
 }
 
 /// Parses a scenario and caps its limits. Returns `None` if it is invalid or too large.
 fn small_plan(text: &str) -> Option<Arc<Plan>> {
     let mut plan = parse(text, "input.json").ok()?;
-    if plan.memory_at_work() > MEMORY {
+    if plan.peak_memory() > MEMORY {
         return None;
     }
     let limits = &mut plan.limits;
@@ -102,7 +102,7 @@ pub(super) fn foreign_plans() -> &'static [Arc<Plan>] {
 /// Runs a scenario from a schedule, once with each fallback for choices that it lacks.
 pub(super) fn follow(schedule: &Schedule, plan: &Arc<Plan>) {
     let mut runner = Runner::new(Arc::clone(plan), plan.behaviour);
-    for unnamed in [Unnamed::Calm, Unnamed::Seeded] {
+    for unnamed in [Fallback::Calm, Fallback::Seeded] {
         runner.follow_or(1, schedule, unnamed, &mut NoTrace);
     }
 }

@@ -1,7 +1,7 @@
 //! The `schedule` target: parses recorded random choices and follows them in unrelated scenarios.
 
 use rebound_sim::results::RecordedChoices;
-use rebound_sim::scenario::phrase;
+use rebound_sim::scenario::reword_serde_error;
 
 use super::run::{follow, foreign_plans};
 use super::{MB, Target, assert_explained};
@@ -18,7 +18,7 @@ pub(super) const TARGET: Target = Target {
 
 fn body(text: &str) {
     match serde_json::from_str::<RecordedChoices>(text) {
-        Err(error) => assert_explained(&phrase(&error.to_string())),
+        Err(error) => assert_explained(&reword_serde_error(&error.to_string())),
         Ok(recorded) => {
             let written = serde_json::to_string(&recorded).expect("choices are JSON");
             let again = serde_json::from_str(&written).expect("what was written");

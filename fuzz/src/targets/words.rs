@@ -3,7 +3,7 @@
 
 use rebound_batch::{Seeds, Shard};
 use rebound_engine::{ChoiceName, Duration};
-use rebound_sim::scenario::{behaviour_named, parse_command, phrase};
+use rebound_sim::scenario::{behaviour_named, parse_command, reword_serde_error};
 use rebound_sim::valkey::AddressBook;
 
 use super::{MB, Target, assert_explained};
@@ -66,5 +66,6 @@ fn body(text: &str) {
 }
 
 fn explained<T>(read: Result<T, String>) -> Option<T> {
-    read.map_err(|why| assert_explained(&phrase(&why))).ok()
+    read.map_err(|why| assert_explained(&reword_serde_error(&why)))
+        .ok()
 }

@@ -1,14 +1,16 @@
 //! Classification of findings as new, regressed, ongoing or resolved, against earlier reports.
 //!
 //! Nightly jobs run different seeds each time, so a finding is identified by its signature
-//! ([`Same`]: check, cause and redirect pattern), not by a seed.
+//! ([`FindingSignature`]: check, cause and redirect pattern), not by a seed.
 //!
 //! A report from an earlier model version may have no causes, or causes that no longer exist. Such
 //! findings are compared by their check alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_sim::results::{Cause, CheckId, MODEL, RunReport, Same, SweepReport, SweptCause};
+use rebound_sim::results::{
+    Cause, CauseSummary, CheckId, FindingSignature, MODEL, RunReport, SweepReport,
+};
 use rebound_sim::scenario::quoted;
 
 use crate::error::Error;
@@ -24,9 +26,9 @@ const UNRECORDED: &str = "an unrecorded cause";
 pub struct ReportFindings {
     scenario: String,
     runs: u64,
-    found: BTreeMap<Same, FindingFrequency>,
+    found: BTreeMap<FindingSignature, FindingFrequency>,
     /// Findings whose cause cannot be compared with a current one.
-    unclassified: BTreeSet<Same>,
+    unclassified: BTreeSet<FindingSignature>,
 }
 
 /// The frequency of a finding in one report.
@@ -45,9 +47,9 @@ impl ReportFindings {
         scenario: &str,
         model: &str,
         runs: u64,
-        found: BTreeMap<Same, FindingFrequency>,
+        found: BTreeMap<FindingSignature, FindingFrequency>,
     ) -> ReportFindings {
-        let is_current = |same: &Same| {
+        let is_current = |same: &FindingSignature| {
             // The cause of a surfaced error is its code, which no model version renames.
             model == MODEL
                 || same.check == CheckId::ErrorSurfaced
@@ -66,8 +68,8 @@ impl ReportFindings {
     }
 
     /// Returns whether this report has the finding `same` of the report `source`.
-    fn has(&self, same: &Same, source: &ReportFindings) -> bool {
-        let is_of_check = |other: &Same| other.check == same.check;
+    fn has(&self, same: &FindingSignature, source: &ReportFindings) -> bool {
+        let is_of_check = |other: &FindingSignature| other.check == same.check;
         self.found.contains_key(same)
             || self.unclassified.iter().any(is_of_check)
             || (source.unclassified.contains(same) && self.found.keys().any(is_of_check))
@@ -90,7 +92,7 @@ impl From<&RunReport> for ReportFindings {
             let same = if finding.cause.is_empty() {
                 unrecorded(finding.check)
             } else {
-                Same::of(finding)
+                FindingSignature::of(finding)
             };
             (same, frequency())
         });
@@ -111,7 +113,7 @@ impl From<&SweepReport> for ReportFindings {
                     let cause = cause.clone();
                     let seed = seed.clone();
                     found.insert(
-                        Same { check, cause, hops },
+                        FindingSignature { check, cause, hops },
                         FindingFrequency { runs, of, seed },
                     );
                 }
@@ -129,8 +131,8 @@ impl From<&SweepReport> for ReportFindings {
     }
 }
 
-fn unrecorded(check: CheckId) -> Same {
-    Same {
+fn unrecorded(check: CheckId) -> FindingSignature {
+    FindingSignature {
         check,
         cause: UNRECORDED.to_owned(),
         hops: None,
@@ -139,7 +141,7 @@ fn unrecorded(check: CheckId) -> Same {
 
 /// Returns the redirect patterns of one cause, each with its number of runs and its lowest seed. A
 /// cause without redirects has one entry, with no pattern.
-fn hop_patterns(swept: &SweptCause) -> Vec<(Option<String>, u64, &String)> {
+fn hop_patterns(swept: &CauseSummary) -> Vec<(Option<String>, u64, &String)> {
     if swept.hops.is_empty() {
         return vec![(None, swept.runs, &swept.first_seed)];
     }
@@ -180,7 +182,7 @@ pub struct TrackedFinding {
     /// The status relative to earlier reports.
     pub course: FindingStatus,
     /// The finding's signature.
-    pub same: Same,
+    pub same: FindingSignature,
     /// The frequency in the current report, or in the previous one if the finding is resolved.
     pub seen: FindingFrequency,
     /// The number of runs in the current report.
@@ -216,9 +218,9 @@ pub fn check_scenario(reports: &[ReportFindings], scenario: &str) -> Result<(), 
 /// Classifies the findings of `now` against the `earlier` reports, which are ordered oldest first.
 pub fn follow(earlier: &[ReportFindings], now: &ReportFindings) -> Vec<TrackedFinding> {
     let last = earlier.last();
-    let was_last = |same: &Same| last.is_some_and(|last| last.has(same, now));
-    let was_ever = |same: &Same| earlier.iter().any(|one| one.has(same, now));
-    let tracked = |course, (same, seen): (&Same, &FindingFrequency)| TrackedFinding {
+    let was_last = |same: &FindingSignature| last.is_some_and(|last| last.has(same, now));
+    let was_ever = |same: &FindingSignature| earlier.iter().any(|one| one.has(same, now));
+    let tracked = |course, (same, seen): (&FindingSignature, &FindingFrequency)| TrackedFinding {
         course,
         same: same.clone(),
         seen: seen.clone(),
@@ -251,7 +253,7 @@ mod tests {
     }
 
     fn report_of_model(model: &str, causes: &[&str]) -> ReportFindings {
-        let same = |cause: &&str| Same {
+        let same = |cause: &&str| FindingSignature {
             check: CheckId::Bounce,
             cause: (*cause).to_owned(),
             hops: None,
@@ -286,7 +288,7 @@ mod tests {
     #[test]
     fn another_error_code_is_new_across_model_versions() {
         let errors = |model, code: &str| {
-            let same = Same {
+            let same = FindingSignature {
                 cause: code.to_owned(),
                 ..unrecorded(CheckId::ErrorSurfaced)
             };

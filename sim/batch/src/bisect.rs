@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use rebound_sim::results::{CheckId, RunReport, Same, Verdict};
+use rebound_sim::results::{CheckId, FindingSignature, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::{BEHAVIOURS, Behaviour, Remedies, Remedy, Rule};
+use rebound_sim::valkey::{BEHAVIOURS, Behaviour, BehaviourRule, Remedies, Remedy};
 use rebound_sim::world::Runner;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -50,7 +50,7 @@ pub struct BisectReport {
     pub seeds: u64,
     /// The finding's signature. Missing if no run has a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub same: Option<Same>,
+    pub same: Option<FindingSignature>,
     /// The result for each server version, oldest first.
     pub versions: Vec<BehaviourRuns>,
     /// The pairs of adjacent versions of which only one has the finding.
@@ -121,7 +121,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let own: Vec<RunReport> = pool.results(seeds(), runner, own)?;
     let select = |report| select_finding(report, options.check).ok();
-    let same = own.iter().find_map(select).map(Same::of);
+    let same = own.iter().find_map(select).map(FindingSignature::of);
     let bisection = Bisection {
         options,
         pool,
@@ -155,7 +155,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
 struct Bisection<'a> {
     options: &'a BisectOptions,
     pool: Pool,
-    same: Option<&'a Same>,
+    same: Option<&'a FindingSignature>,
 }
 
 impl Bisection<'_> {
@@ -199,9 +199,9 @@ impl Bisection<'_> {
                 (_, 0) => (pair[0], pair[1]),
                 (_, _) => continue,
             };
-            let rules: Vec<&Rule> = Rule::between(with, without).collect();
+            let rules: Vec<&BehaviourRule> = BehaviourRule::between(with, without).collect();
             let swapped: Vec<&Behaviour> = (rules.iter())
-                .flat_map(|rule| [rule.of_other(with, without), rule.of_other(without, with)])
+                .flat_map(|rule| [rule.swap_in(with, without), rule.swap_in(without, with)])
                 .collect();
             let tried = self.try_all(&swapped)?;
             let rules = rules.iter().zip(tried.chunks_exact(2));
@@ -226,7 +226,7 @@ impl Bisection<'_> {
     fn try_remedies(&self) -> Result<Vec<BehaviourRuns>, Error> {
         let own = self.options.behaviour;
         let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());
-        let with: Vec<&Behaviour> = (own.open_to().iter())
+        let with: Vec<&Behaviour> = (own.compatible_remedies().iter())
             .filter_map(|remedy| Behaviour::named(&name(remedy)))
             .collect();
         self.try_all(&with)

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::phrase;
+use rebound_sim::scenario::reword_serde_error;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -222,7 +222,7 @@ pub fn read_json<T: DeserializeOwned>(path: &Path, what: &str) -> Result<T, File
             FileError::cannot_read(path, error)
         } else {
             let (line, column) = (error.line(), error.column());
-            let why = phrase(&error.to_string());
+            let why = reword_serde_error(&error.to_string());
             FileError(format!(
                 "{} is not {what}: {why} (line {line}, column {column})",
                 path.display()

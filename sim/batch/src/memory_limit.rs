@@ -7,7 +7,7 @@ const MEMORY_LIMIT: u64 = 700_000_000;
 
 /// Returns the number of worlds of `plan` that fit in memory, but at least one.
 pub(crate) fn max_worlds(plan: &Plan) -> usize {
-    let worlds = MEMORY_LIMIT / plan.memory_at_work().max(1);
+    let worlds = MEMORY_LIMIT / plan.peak_memory().max(1);
     usize::try_from(worlds).unwrap_or(usize::MAX).max(1)
 }
 

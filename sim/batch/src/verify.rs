@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::thread;
 
-use rebound_engine::{Decided, Schedule};
+use rebound_engine::{RecordedChoice, Schedule};
 use rebound_sim::results::{CheckId, RecordedChoices, RunReport};
 use rebound_sim::scenario::{Names, Plan, replay_command};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
-use rebound_view::{Filter, Run, Story};
+use rebound_view::{RunState, Story, StoryFilter};
 
 use crate::error::Error;
 use crate::panics::catch_run_panic;
@@ -48,7 +48,7 @@ impl RunSpec {
             }
         })?;
         match &self.schedule {
-            Some(schedule) if schedule.fits_nothing(&report) => Err(Error::Input(format!(
+            Some(schedule) if schedule.all_unused(&report) => Err(Error::Input(format!(
                 "none of the schedule's {} choices fits this run of {}: they were recorded for {} under {}",
                 schedule.choices.choices.len(),
                 report.scenario,
@@ -85,7 +85,10 @@ impl RunSpec {
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn decided(&self, sink: &mut dyn Sink) -> Result<(RunReport, Vec<Decided>), Error> {
+    pub(crate) fn decided(
+        &self,
+        sink: &mut dyn Sink,
+    ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
         catch_run_panic(&self.plan, self.behaviour, self.seed, || {
             let mut runner = Runner::new(Arc::clone(&self.plan), self.behaviour);
             runner.record(self.seed, sink)
@@ -111,7 +114,7 @@ impl RunSpec {
     /// Repeats the run concurrently if it fits in `memory` bytes, and afterwards otherwise.
     fn reproduce_within(&self, memory: u64) -> impl FnOnce(&RunReport) -> Result<(), Error> {
         // The memory estimate does not include the transcript of real clients.
-        let is_small = self.plan.memory_at_work() <= memory && self.plan.visit.is_none();
+        let is_small = self.plan.peak_memory() <= memory && self.plan.visit.is_none();
         let ahead = (is_small && crate::pool::available_threads() > 1).then(|| {
             let mut case = self.clone();
             let limits = &mut Arc::make_mut(&mut case.plan).limits;
@@ -162,10 +165,10 @@ impl RunSpec {
             .collect::<Vec<_>>();
         let told = one.get(place).and_then(|record| {
             // Earlier records are skipped, because only this one is to be described.
-            let mut run = Run::new(&self.plan, self.behaviour);
+            let mut run = RunState::new(&self.plan, self.behaviour);
             run.observe(record);
             Story::default()
-                .tell(&run, record, &Filter::all())
+                .render(&run, record, &StoryFilter::all())
                 .into_iter()
                 .next()
         });
@@ -226,7 +229,7 @@ mod tests {
         };
         let [own, other] = [1, 2].map(|seed| case(seed).run(&mut NoTrace).expect("a run"));
         // The concurrent repetition is not started, exceeds its limit, or fits.
-        for memory in [0, plan.memory_at_work(), MEMORY_AHEAD] {
+        for memory in [0, plan.peak_memory(), MEMORY_AHEAD] {
             assert!(case(1).reproduce_within(memory)(&own).is_ok(), "{memory}");
             let differs = case(1).reproduce_within(memory)(&other);
             assert!(matches!(differs, Err(Error::Nondeterminism(_))), "{memory}");

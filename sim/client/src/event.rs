@@ -2,8 +2,8 @@
 
 use rebound_engine::{Duration, hashed};
 use rebound_server::valkey::{
-    Addr, Belief, CommandKind, Elements, Epoch, ErrorKind, MessageId, NodeId, RedirectKind, Value,
-    WriteId,
+    Addr, CommandKind, Elements, Epoch, ErrorKind, MessageId, NodeId, RedirectKind,
+    ReplicationStatus, Value, WriteId,
 };
 
 /// The outcome of a command.
@@ -158,7 +158,7 @@ pub enum ClientEvent {
         /// True if the target had already redirected this command.
         bounce: bool,
         /// The replication status of the redirecting node.
-        belief: Belief,
+        belief: ReplicationStatus,
     },
     /// A client ignores a redirect with a stale epoch. It resends to the same node later.
     Ignored {

@@ -3,7 +3,7 @@
 
 use crate::event::ClientEvent;
 use rebound_engine::{Chooser, StreamId, StreamName, Time, hashed};
-use rebound_net::{Closing, ConnectFailure};
+use rebound_net::{CloseReason, ConnectFailure};
 use rebound_server::valkey::{Addr, AddressBook, Reply, Request, Tag, Topologies, WriteId};
 
 /// A client's index in its scenario.
@@ -31,7 +31,7 @@ pub enum Input {
     /// A reply, with the tag of its request.
     Reply(ConnSlot, Tag, Reply),
     /// A connection has closed; the slot is free.
-    Closed(ConnSlot, Closing),
+    Closed(ConnSlot, CloseReason),
     /// The client must issue no new commands. Open commands continue.
     Drain,
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use rebound_sim::scenario::{cut, plain};
+use rebound_sim::scenario::{escape, truncate};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -136,7 +136,7 @@ const MAX_TEXT_LENGTH: usize = 1_000;
 
 /// Escapes and truncates text that may come from an untrusted recording.
 fn sanitize(text: &str) -> String {
-    cut(&plain(text), MAX_TEXT_LENGTH)
+    truncate(&escape(text), MAX_TEXT_LENGTH)
 }
 
 /// Returns an observation that agrees if there are no `differences`.

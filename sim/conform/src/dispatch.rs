@@ -1,6 +1,6 @@
 //! The entry point that selects the comparator for a recording.
 
-use rebound_sim::scenario::cut;
+use rebound_sim::scenario::truncate;
 use rebound_sim::valkey::Behaviour;
 
 use crate::agreement::Agreement;
@@ -41,7 +41,7 @@ pub fn compare_recording(
         return Err(RecordingError::whole(
             format!(
                 "a recording of a live run of {}, which does not contain its script",
-                cut(variant, MAX_NAME_LENGTH)
+                truncate(variant, MAX_NAME_LENGTH)
             ),
             "a recording with a script; `rebound conform --server` compares a live run as it happens",
         ));

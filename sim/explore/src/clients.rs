@@ -2,7 +2,7 @@
 
 use rebound_engine::Duration;
 use rebound_net::{ConnectFailure, HostId};
-use rebound_sim::client::{CommandOutcome, Context, Effect, Input, Note, Saw};
+use rebound_sim::client::{ClientEvent, CommandOutcome, Context, Effect, Input, ReadResult};
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{CommandKind, Message, Value};
 
@@ -91,21 +91,21 @@ impl Transition<'_> {
         }
     }
 
-    fn observe_note(&mut self, client: u8, note: Note) {
+    fn observe_note(&mut self, client: u8, note: ClientEvent) {
         self.busy = true;
         let checks = &self.setting.plan.checks;
         match note {
-            Note::Issued { .. } => {
+            ClientEvent::Issued { .. } => {
                 let kinds = self.setting.callers[usize::from(client)].specs.len();
                 self.state.callers[usize::from(client)].program /= kinds as u32;
             }
-            Note::Hop { hops, .. } => {
+            ClientEvent::Hop { hops, .. } => {
                 if hops > checks.bounce.max_hops {
                     self.state.broken.add(CheckId::Bounce);
                     self.retire_client(client);
                 }
             }
-            Note::Ended {
+            ClientEvent::Ended {
                 kind,
                 outcome,
                 writes,
@@ -113,7 +113,7 @@ impl Transition<'_> {
                 ..
             } => {
                 let wrote = kind != CommandKind::BlPop
-                    && (kind != CommandKind::Del || saw != Saw::Value(Value::Number(0)));
+                    && (kind != CommandKind::Del || saw != ReadResult::Value(Value::Number(0)));
                 if outcome == CommandOutcome::Served && wrote {
                     for write in 0..u32::from(writes.count) {
                         self.state.acknowledged |= 1 << (writes.first.0 + write);
@@ -129,10 +129,10 @@ impl Transition<'_> {
                     self.state.broken.add(CheckId::ErrorSurfaced);
                 }
             }
-            Note::Ignored { .. }
-            | Note::Element { .. }
-            | Note::Heard { .. }
-            | Note::SubscriptionLost { .. } => {}
+            ClientEvent::Ignored { .. }
+            | ClientEvent::Element { .. }
+            | ClientEvent::Heard { .. }
+            | ClientEvent::SubscriptionLost { .. } => {}
         }
     }
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_net::{ConnId, HostId, Note as NetNote};
+use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
 use rebound_sim::client::ClientId;
 use rebound_sim::trace::{Event, Record};
-use rebound_view::{Run, line};
+use rebound_view::{RunState, render_line};
 
 use crate::model::Exploration;
 use crate::setting::{ScriptedStep, UntimedScenario};
@@ -135,12 +135,12 @@ impl UntimedScenario {
             },
             None => return String::new(),
         };
-        let run = Run::new(&Arc::clone(&self.plan), self.behaviour);
+        let run = RunState::new(&Arc::clone(&self.plan), self.behaviour);
         let record = Record {
             at: now,
             event: Event::Net(event),
         };
-        let line = line(&run, &record);
+        let line = render_line(&run, &record);
         format!("{} {}", line.who, line.words)
     }
 }

@@ -17,7 +17,7 @@ impl TimedInterleaving<'_> {
     pub(crate) fn scenario(&self, check: CheckId) -> Value {
         let (plan, behaviour) = (&self.setting.plan, self.setting.behaviour);
         let written = &plan.written;
-        let mut fields = plan.written_for_runs();
+        let mut fields = plan.runnable_fields();
         for left in ["faults", "tie_break", "choices"] {
             fields.remove(left);
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientSpec, Pace};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Action, Occasion, Plan, TimelineItem};
+use rebound_sim::scenario::{Action, Plan, StepTiming, TimelineItem};
 use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
 use rebound_sim::world::client_specs;
 
@@ -129,7 +129,7 @@ impl UntimedScenario {
                 )
             })
             .collect();
-        let waits = |item: &TimelineItem| matches!(item.occasion, Occasion::When { .. });
+        let waits = |item: &TimelineItem| matches!(item.occasion, StepTiming::When { .. });
         if self.plan.timeline.iter().any(waits) {
             left_out.push(
                 "the triggers of steps: each step can happen at any time after the previous one"

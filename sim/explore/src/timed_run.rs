@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use rebound_batch::panics::catch_panic;
-use rebound_engine::{Answer, ChoiceName, Duration, Schedule, Time};
-use rebound_net::{ConnId, HostId, Note as NetNote};
+use rebound_engine::{ChoiceName, ChoiceValue, Duration, Schedule, Time};
+use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
 use rebound_sim::Runner;
 use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::scenario::parse;
-use rebound_sim::trace::{Event, Record, Sending, Sink, Wants};
+use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
 use rebound_sim::valkey::Message;
 use serde_json::Value;
 
@@ -79,8 +79,8 @@ struct SendLog {
 }
 
 impl Sink for SendLog {
-    fn wants(&self) -> Wants {
-        Wants::Sendings
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Sendings
     }
 
     fn record(&mut self, record: &Record) {
@@ -195,7 +195,7 @@ impl<'t> TimedInterleaving<'t> {
         for arrival in self.arrivals() {
             let (_, log) = follow(&mut runner, &schedule)?;
             if let Some((name, sent)) = self.segment(&arrival, &log) {
-                let delay = Answer::Time(arrival.at.since(sent));
+                let delay = ChoiceValue::Time(arrival.at.since(sent));
                 schedule.choices.insert(name, delay);
             }
         }
@@ -223,7 +223,7 @@ impl<'t> TimedInterleaving<'t> {
                         part: None,
                         number,
                     };
-                    choices.insert(name, Answer::Number((program % kinds).into()));
+                    choices.insert(name, ChoiceValue::Number((program % kinds).into()));
                 }
                 program /= kinds;
             }

@@ -2,12 +2,12 @@
 
 use std::collections::VecDeque;
 
-use rebound_engine::{Calm, Chooser, Duration, Schedule, StreamId, Time, Unnamed};
-use rebound_net::{Closing, ConnectFailure, HostId};
+use rebound_engine::{Chooser, DefaultChoice, Duration, Fallback, Schedule, StreamId, Time};
+use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client;
 use rebound_sim::valkey::{
-    AddressBook, Chance, Clock, Command, ConnSlot, Effect, Input, Message, NodeId, Payloads,
-    Request, Server, Start, Tag, Turn,
+    AddressBook, Command, ConnSlot, Effect, HostClock, Input, Message, NodeId, Payloads,
+    RandomSource, Request, Server, StartMode, Tag, Turn,
 };
 
 use crate::setting::{ScriptedStep, UntimedScenario};
@@ -33,7 +33,7 @@ impl Default for Scratch {
     fn default() -> Scratch {
         let mut chooser = Chooser::default();
         let stream = chooser.stream("exploration");
-        chooser.follow(&Schedule::default(), Unnamed::Calm);
+        chooser.follow(&Schedule::default(), Fallback::Calm);
         Scratch {
             chooser,
             stream,
@@ -60,11 +60,11 @@ pub(crate) enum WireEvent {
 /// A source of randomness that always gives the default.
 struct DefaultChoices;
 
-impl Chance for DefaultChoices {
-    fn below(&mut self, _: &'static str, _: u64, calm: Calm) -> u64 {
+impl RandomSource for DefaultChoices {
+    fn below(&mut self, _: &'static str, _: u64, calm: DefaultChoice) -> u64 {
         match calm {
-            Calm::Always(answer) => answer,
-            Calm::InTurn => 0,
+            DefaultChoice::Always(answer) => answer,
+            DefaultChoice::InTurn => 0,
         }
     }
 }
@@ -127,7 +127,7 @@ impl<'m> Transition<'m> {
             }
             SearchStep::Crash(node) => {
                 self.state.left.crashes -= 1;
-                self.kill(node, Closing::Reset);
+                self.kill(node, CloseReason::Reset);
                 true
             }
             SearchStep::Restart(node) => {
@@ -149,12 +149,12 @@ impl<'m> Transition<'m> {
         let now = self.state.now;
         for node in &mut self.state.nodes {
             if let Some(ServerProcess { server, config }) = node.process.if_changed() {
-                server.forget_the_past(now, config);
+                server.canonicalize(now, config);
             }
         }
         for (caller, own) in self.state.callers.iter_mut().zip(&self.setting.callers) {
             if let Some(client) = caller.client.if_changed() {
-                client.forget_the_past(&own.specs[0]);
+                client.canonicalize(&own.specs[0]);
             }
         }
     }
@@ -168,7 +168,7 @@ impl<'m> Transition<'m> {
                     }
                 }
             }
-            ScriptedStep::Crash(node) => self.kill(node, Closing::Reset),
+            ScriptedStep::Crash(node) => self.kill(node, CloseReason::Reset),
             ScriptedStep::Restart(node) => self.restart(node),
         }
     }
@@ -276,8 +276,8 @@ impl<'m> Transition<'m> {
                     self.close(wire, WireDirection::Forward);
                 }
             }
-            Effect::Panic => self.kill(node, Closing::Reset),
-            Effect::Exit => self.kill(node, Closing::Fin),
+            Effect::Panic => self.kill(node, CloseReason::Reset),
+            Effect::Exit => self.kill(node, CloseReason::Fin),
             Effect::Note(_) => {}
             Effect::BusDial(_) | Effect::BusSend(..) | Effect::BusClose(..) => {
                 unreachable!("standalone servers have no bus")
@@ -344,7 +344,7 @@ impl<'m> Transition<'m> {
     fn break_wire(&mut self, wire: usize) {
         for direction in [WireDirection::Forward, WireDirection::Backward] {
             self.state.wires[wire].direction(direction).clear();
-            self.put(wire, direction, Payload::End(Closing::Reset), true);
+            self.put(wire, direction, Payload::End(CloseReason::Reset), true);
         }
         self.state.wires[wire].cut = true;
     }
@@ -352,7 +352,7 @@ impl<'m> Transition<'m> {
     /// Closes the end that sends in direction `direction`.
     pub(crate) fn close(&mut self, wire: usize, direction: WireDirection) {
         self.busy = true;
-        self.put(wire, direction, Payload::End(Closing::Fin), true);
+        self.put(wire, direction, Payload::End(CloseReason::Fin), true);
         self.state.wires[wire].leave(direction);
     }
 
@@ -432,7 +432,7 @@ impl<'m> Transition<'m> {
     }
 
     /// Ends a process and closes its connections.
-    fn kill(&mut self, node: NodeId, how: Closing) {
+    fn kill(&mut self, node: NodeId, how: CloseReason) {
         self.busy = true;
         let place = usize::from(node.0);
         if !std::mem::replace(&mut self.state.nodes[place].up, false) {
@@ -458,12 +458,12 @@ impl<'m> Transition<'m> {
 
     fn restart(&mut self, node: NodeId) {
         if !std::mem::replace(&mut self.state.nodes[usize::from(node.0)].up, true) {
-            self.boot(node, Start::Now);
+            self.boot(node, StartMode::Now);
             self.effects(node);
         }
     }
 
-    fn boot(&mut self, node: NodeId, start: Start) {
+    fn boot(&mut self, node: NodeId, start: StartMode) {
         let primary = self.setting.plan.nodes[usize::from(node.0)].replica_of;
         self.with_turn(node, |server, turn| {
             server.boot(primary.map(AddressBook::of), start, turn);
@@ -472,14 +472,14 @@ impl<'m> Transition<'m> {
 
     /// Boots all nodes as at the start of a run, and advances time to `begins`.
     pub(crate) fn start(&mut self, begins: Time) {
-        let clock = Clock {
+        let clock = HostClock {
             ahead: Duration::ZERO,
             late: Duration::micros(400),
         };
         let nodes = (0..self.state.nodes.len() as u16).map(NodeId);
         let mut wanted = Vec::new();
         for node in nodes {
-            let start = Start::Earlier {
+            let start = StartMode::Earlier {
                 phase: Duration::ZERO,
                 clock,
                 in_turn: true,

@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 
-use rebound_net::Closing;
+use rebound_net::CloseReason;
 use rebound_sim::client;
 use rebound_sim::valkey::{Command, ConnSlot, LinkNo, Message, NodeId, Reply, Tag};
 
@@ -31,7 +31,7 @@ pub(crate) enum WireDirection {
 pub(crate) enum Payload {
     Message(Message),
     /// The end of the connection.
-    End(Closing),
+    End(CloseReason),
 }
 
 /// A queued payload. `joined` is set if it shares a segment with the previous one.

@@ -203,7 +203,7 @@ fn node(place: usize, replica_of: Option<usize>, kind: Topology, draw: &mut Draw
 fn behaviour(draw: &mut Draw) -> &'static Behaviour {
     let mut behaviour = draw.entry(BEHAVIOURS);
     for _ in 0..draw.between(0, 6).saturating_sub(3) {
-        let open = behaviour.open_to();
+        let open = behaviour.compatible_remedies();
         if open.is_empty() {
             break;
         }

@@ -22,7 +22,7 @@ fn drivable_scenarios_are_supported_by_real_servers() {
             Ok(plan) => plan,
             Err(error) => panic!("seed {seed}: {error}\n{text}"),
         };
-        let cannot = rebound_sim::scenario::undrivable(&plan);
+        let cannot = rebound_sim::scenario::live_obstacles(&plan);
         assert!(cannot.is_empty(), "seed {seed}: {cannot:?}\n{text}");
     }
 }

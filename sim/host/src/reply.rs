@@ -2,10 +2,11 @@
 
 use serde_json::Value as Json;
 
-use rebound_sim::sentinel::{Answer, Note};
+use rebound_sim::sentinel::{SentinelEvent, SentinelReply};
 use rebound_sim::valkey::{
-    Addr, Belief, CommandKind, Elements, Encoding, ErrorKind, HashSlot, LinkState, MessageId,
-    NodeId, ParticularsId, Redirect, RedirectKind, Reply, Role, TopologyId, TopologyRange, WriteId,
+    Addr, CommandKind, Elements, Encoding, ErrorKind, HashSlot, InfoFieldsId, LinkState, MessageId,
+    NodeId, Redirect, RedirectKind, ReplicationStatus, Reply, Role, TopologyId, TopologyRange,
+    WriteId,
 };
 
 /// A RESP2 value.
@@ -61,7 +62,7 @@ pub struct UnknownReply(pub String);
 pub fn answer(
     command: CommandKind,
     reply: &Resp,
-    belief: Belief,
+    belief: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Result<Reply, UnknownReply> {
     let unknown = || UnknownReply(reply.json().to_string());
@@ -184,7 +185,10 @@ pub fn field(fields: &[Resp], name: &str) -> Option<String> {
 }
 
 /// Parses a Sentinel's reply: the primary's address, its state, or an event.
-fn parse_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> Option<Answer> {
+fn parse_sentinel(
+    items: &[Resp],
+    address: impl Fn(&str, u16) -> Option<Addr>,
+) -> Option<SentinelReply> {
     let node = |host: &str, port: &str| {
         let addr = address(host, port.parse().ok()?)?;
         Some(NodeId(addr.0))
@@ -192,13 +196,13 @@ fn parse_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -
     let texts: Vec<String> = items.iter().filter_map(Resp::text).collect();
     let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
     match texts[..] {
-        [host, port] => Some(Answer::Primary {
+        [host, port] => Some(SentinelReply::Primary {
             node: node(host, port)?,
             down: false,
             failing_over: false,
         }),
         ["pmessage", _, name, text] => {
-            let what = Note::events().find(|note| note.name() == name)?;
+            let what = SentinelEvent::events().find(|note| note.name() == name)?;
             let words: Vec<&str> = text.split(' ').collect();
             // `+switch-master` names the old address, then the new one; others end with that of the
             // primary, or have it behind its name.
@@ -206,11 +210,11 @@ fn parse_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -
             let known = index.filter(|index| *index > 0);
             let known = known.and_then(|index| node(words[index - 1], words[index]));
             let primary = known.unwrap_or(NodeId(0));
-            Some(Answer::Event {
+            Some(SentinelReply::Event {
                 what,
                 primary,
                 // No client of the model reads these.
-                about: rebound_sim::sentinel::Party::Node(primary),
+                about: rebound_sim::sentinel::InstanceId::Node(primary),
                 number: 0,
             })
         }
@@ -220,7 +224,7 @@ fn parse_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -
                 return None;
             };
             let flags = field(fields, "flags")?;
-            Some(Answer::Primary {
+            Some(SentinelReply::Primary {
                 node: node(&field(fields, "ip")?, &field(fields, "port")?)?,
                 down: flags.contains("_down"),
                 failing_over: flags.contains("failover_in_progress"),
@@ -233,7 +237,7 @@ fn parse_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -
 fn array(
     command: CommandKind,
     items: &[Resp],
-    belief: Belief,
+    belief: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Option<Reply> {
     let count = u16::try_from(items.len()).ok()?;
@@ -249,7 +253,7 @@ fn array(
         (CommandKind::Subscribe, Some("subscribe")) => Some(Reply::Subscribed),
         (_, Some("message")) if items.len() == 3 => Some(Reply::Published(MessageId(0))),
         (CommandKind::Role, Some("master")) => Some(Reply::Info {
-            belief: Belief {
+            belief: ReplicationStatus {
                 role: Role::Primary,
                 link: LinkState::None,
                 ..belief
@@ -257,7 +261,7 @@ fn array(
             primary: None,
             offset: 0.into(),
             link_down_seconds: 0,
-            particulars: ParticularsId::default(),
+            particulars: InfoFieldsId::default(),
         }),
         (CommandKind::Role, Some("slave")) => {
             let (Some(host), Some(Resp::Int(port))) = (items.get(1)?.text(), items.get(2)) else {
@@ -269,7 +273,7 @@ fn array(
                 _ => LinkState::Down,
             };
             Some(Reply::Info {
-                belief: Belief {
+                belief: ReplicationStatus {
                     role: Role::Replica,
                     link,
                     ..belief
@@ -277,14 +281,18 @@ fn array(
                 primary: address(&host, u16::try_from(*port).ok()?),
                 offset: 0.into(),
                 link_down_seconds: 0,
-                particulars: ParticularsId::default(),
+                particulars: InfoFieldsId::default(),
             })
         }
         _ => Some(Reply::Array(count)),
     }
 }
 
-fn parse_info(text: &str, belief: Belief, address: impl Fn(&str, u16) -> Option<Addr>) -> Reply {
+fn parse_info(
+    text: &str,
+    belief: ReplicationStatus,
+    address: impl Fn(&str, u16) -> Option<Addr>,
+) -> Reply {
     let field = |name: &str| {
         text.lines()
             .find_map(|line| line.trim_end().strip_prefix(name)?.strip_prefix(':'))
@@ -296,7 +304,7 @@ fn parse_info(text: &str, belief: Belief, address: impl Fn(&str, u16) -> Option<
         primary: primary.and_then(|(host, port)| address(host, port)),
         offset: 0.into(),
         link_down_seconds: 0,
-        particulars: ParticularsId::default(),
+        particulars: InfoFieldsId::default(),
     }
 }
 
@@ -305,9 +313,12 @@ mod tests {
     use super::*;
 
     fn read(command: CommandKind, reply: Resp) -> Result<Reply, UnknownReply> {
-        answer(command, &reply, Belief::default(), |host, port| {
-            (host == "127.0.0.1" && port == 7001).then_some(Addr(1))
-        })
+        answer(
+            command,
+            &reply,
+            ReplicationStatus::default(),
+            |host, port| (host == "127.0.0.1" && port == 7001).then_some(Addr(1)),
+        )
     }
 
     #[test]
@@ -373,13 +384,13 @@ mod tests {
     #[test]
     fn encodings_are_known_by_their_type() {
         let text = |text: &str| Resp::Bulk(text.as_bytes().to_vec());
-        for (text, known) in [
+        for (name, known) in [
             ("embstr", Encoding::Int),
             ("int", Encoding::Int),
             ("quicklist", Encoding::ListPack),
             ("stream", Encoding::Stream),
         ] {
-            let reply = read(CommandKind::ObjectEncoding, text(text));
+            let reply = read(CommandKind::ObjectEncoding, text(name));
             assert_eq!(reply, Ok(Reply::Encoding(known)));
         }
         assert!(read(CommandKind::ObjectEncoding, text("hashtable")).is_err());

@@ -184,7 +184,7 @@ fn no_defect_is_forgotten() {
 #[test]
 fn the_page_lists_each_defect() {
     let row = |defect: Defect| {
-        let [name, what, source] = [defect.name(), defect.what(), defect.source()];
+        let [name, what, source] = [defect.name(), defect.description(), defect.source()];
         format!("| `{name}` | {what} | {source} |\n")
     };
     let table: String = Defect::ALL.into_iter().map(row).collect();

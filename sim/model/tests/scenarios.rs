@@ -3,7 +3,7 @@
 
 use rebound_sim::valkey::{
     BEHAVIOURS, Behaviour, CommandKind, ErrorKind, FailoverState, GateVerdict, NodeId,
-    Note as NodeNote, RedirectKind, Role,
+    RedirectKind, Role, ServerEvent as NodeNote,
 };
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use rebound_sim::Runner;
-use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_sim::results::{CheckId, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan, load, parse};
 use rebound_sim::trace::{Event, NoTrace, Record};

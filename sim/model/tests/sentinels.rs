@@ -6,7 +6,7 @@ use rebound_sim::Runner;
 use rebound_sim::client::PRESETS;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario;
-use rebound_sim::sentinel::{Note, Party, SentinelId};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Behaviour, NodeId};
 
@@ -25,7 +25,7 @@ fn run(fields: &str) -> (RunReport, Vec<Record>) {
 }
 
 /// Returns the reporter and the subject of each such Sentinel event, in order.
-fn said(trace: &[Record], wanted: Note) -> Vec<(SentinelId, Party)> {
+fn said(trace: &[Record], wanted: SentinelEvent) -> Vec<(SentinelId, InstanceId)> {
     let mut heard = Vec::new();
     for record in trace {
         if let Event::Sentinel {
@@ -45,12 +45,12 @@ fn a_killed_leader_is_replaced() {
             {"at": "2s", "do": {"crash": {"node": "a"}}},
             {"when": {"node": "sentinel", "says": "+elected-leader"}, "do": {"crash": {"node": "sentinel/leader"}}}],
         "phases": {"faults_until": "10s", "load_until": "40s"}"#);
-    let elected = said(&trace, Note::ElectedLeader);
+    let elected = said(&trace, SentinelEvent::ElectedLeader);
     let [(first, _), (second, _)] = elected[..] else {
         panic!("{elected:?}");
     };
     assert_ne!(first, second);
-    let switched = said(&trace, Note::SwitchPrimary);
+    let switched = said(&trace, SentinelEvent::SwitchPrimary);
     assert_eq!(switched.len(), 2, "those that live");
     assert!(switched.iter().all(|(by, _)| *by != first));
 }
@@ -64,7 +64,7 @@ fn two_stopped_sentinels_hold_up_the_third() {
             {"at": "2s", "do": {"crash": {"node": "a"}}}],
         "phases": {"faults_until": "12s", "load_until": "60s"}"#);
     let first = trace.iter().find(|record| {
-        matches!(record.event, Event::Sentinel { what, .. } if what == Note::ElectedLeader)
+        matches!(record.event, Event::Sentinel { what, .. } if what == SentinelEvent::ElectedLeader)
     });
     let at = first.expect("an election at last").at;
     assert!(at.nanos() > 11_900_000_000, "{at}");
@@ -81,7 +81,7 @@ fn clients_believe_the_sentinel_that_they_ask() {
             "both_ways": true, "lasts": "8s"}}}],
         "phases": {"faults_until": "10s", "load_until": "25s"}"#);
     assert!(report.findings_total.contains_key("two-primaries"));
-    let switched = said(&trace, Note::SwitchPrimary);
+    let switched = said(&trace, SentinelEvent::SwitchPrimary);
     assert_eq!(switched.len(), 3);
     assert_eq!(
         switched[2].0,
@@ -89,8 +89,8 @@ fn clients_believe_the_sentinel_that_they_ask() {
         "the one that was alone is the last"
     );
     assert_eq!(
-        said(&trace, Note::ConvertToReplica)[0].1,
-        Party::Node(NodeId(0))
+        said(&trace, SentinelEvent::ConvertToReplica)[0].1,
+        InstanceId::Node(NodeId(0))
     );
 }
 

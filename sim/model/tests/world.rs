@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
-use rebound_net::{HostId, Note};
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Event, NoTrace, Record};
-use rebound_sim::valkey::{Behaviour, ClusterEvent, LinkState, NodeId, Note as NodeNote, Role};
+use rebound_sim::valkey::{
+    Behaviour, ClusterEvent, LinkState, NodeId, Role, ServerEvent as NodeNote,
+};
 use rebound_sim::{Runner, scenario};
 
 /// A run of two nodes with these further fields, as `8.0.1` or whatever is named.
@@ -78,7 +80,7 @@ fn a_stopped_process_that_goes_on_looks_at_its_timers_first() {
             record.at.nanos() >= 4_000_000_000
                 && matches!(
                     record.event,
-                    Event::Net(Note::Closed {
+                    Event::Net(TcpEvent::Closed {
                         from: HostId(0),
                         ..
                     })

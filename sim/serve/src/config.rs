@@ -4,8 +4,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::guests::{Guest, Visit};
-use rebound_sim::scenario::{Occasion, Plan, no_such};
+use rebound_sim::scenario::external_clients::{ExternalClient, RecordedClients};
+use rebound_sim::scenario::{Plan, StepTiming, no_such};
 use rebound_sim::valkey::{Addr, AddressBook, Behaviour, NodeId};
 
 /// The address on which all servers listen.
@@ -71,8 +71,8 @@ impl SessionConfig {
             .timeline
             .iter()
             .filter_map(|item| match item.occasion {
-                Occasion::At(at) => Some(at + item.after),
-                Occasion::When { .. } => None,
+                StepTiming::At(at) => Some(at + item.after),
+                StepTiming::When { .. } => None,
             });
         let possible = self.plan.faults.specs.iter().map(|fault| fault.between.0);
         let first = planned
@@ -108,8 +108,15 @@ impl SessionConfig {
     }
 
     /// Returns the scenario's plan with these real clients in place of the simulated ones.
-    pub(crate) fn plan_with(&self, guests: &[Guest], visit: impl Visit + 'static) -> Arc<Plan> {
+    pub(crate) fn plan_with(
+        &self,
+        guests: &[ExternalClient],
+        visit: impl RecordedClients + 'static,
+    ) -> Arc<Plan> {
         let place = (self.group, self.start());
-        Arc::new(self.plan.with_guests(place, guests, Arc::new(visit)))
+        Arc::new(
+            self.plan
+                .with_external_clients(place, guests, Arc::new(visit)),
+        )
     }
 }

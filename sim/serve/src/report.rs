@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
-use rebound_sim::guests::Guest;
+use rebound_sim::scenario::external_clients::ExternalClient;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -59,7 +59,7 @@ impl WireReport {
         transcript: &Transcript,
         reconstruction: &Reconstruction,
     ) -> WireReport {
-        let named = |guest: &Guest| ClientReport {
+        let named = |guest: &ExternalClient| ClientReport {
             name: guest.name.clone(),
             ..ClientReport::default()
         };

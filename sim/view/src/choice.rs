@@ -1,10 +1,10 @@
 //! Descriptions of the random choices in a schedule.
 
-use rebound_engine::{Answer, ChoiceName};
+use rebound_engine::{ChoiceName, ChoiceValue};
 
 /// Describes a random choice as a clause, such as `the 3rd segment from app/0 to old on their 1st
 /// connection takes 40ms`.
-pub fn describe_choice(name: &ChoiceName, answer: Answer) -> String {
+pub fn describe_choice(name: &ChoiceName, answer: ChoiceValue) -> String {
     let subject = &name.subject;
     let nth = ordinal(name.number);
     let part = name.part.map_or(String::new(), |part| {
@@ -52,10 +52,10 @@ pub fn describe_choice(name: &ChoiceName, answer: Answer) -> String {
     }
 }
 
-fn times(answer: Answer) -> String {
+fn times(answer: ChoiceValue) -> String {
     match answer {
-        Answer::Number(1) => "once".to_owned(),
-        Answer::Number(_) | Answer::Time(_) => format!("{answer} times"),
+        ChoiceValue::Number(1) => "once".to_owned(),
+        ChoiceValue::Number(_) | ChoiceValue::Time(_) => format!("{answer} times"),
     }
 }
 
@@ -81,16 +81,16 @@ mod tests {
         assert_eq!(
             describe(
                 "app/0>old forward-delay 1.3",
-                Answer::Time(Duration::millis(40))
+                ChoiceValue::Time(Duration::millis(40))
             ),
             "the 3rd segment from app/0 to old on their 1st connection takes 40ms"
         );
         assert_eq!(
-            describe("new>old backward-losses 2.11", Answer::Number(1)),
+            describe("new>old backward-losses 2.11", ChoiceValue::Number(1)),
             "the 11th segment from old to new on their 2nd connection is lost once"
         );
         assert_eq!(
-            describe("a hz 22", Answer::Number(3)),
+            describe("a hz 22", ChoiceValue::Number(3)),
             "a has 3 as its 22nd hz"
         );
     }

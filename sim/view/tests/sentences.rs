@@ -16,7 +16,7 @@ use rebound_sim::Runner;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, load};
-use rebound_sim::trace::{Event, Record, Sending, Sink, Wants};
+use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
 use rebound_sim::valkey::Behaviour;
 use rebound_view::diagram::{Diagram, DiagramBuilder, RowContent};
 use rebound_view::{ChangedHost, RunState, Story, StoryFilter, render_line};
@@ -144,8 +144,8 @@ impl SentenceCollector {
 }
 
 impl Sink for SentenceCollector {
-    fn wants(&self) -> Wants {
-        Wants::Sendings
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Sendings
     }
 
     fn record(&mut self, record: &Record) {

@@ -1,6 +1,6 @@
 //! The remedies in the output of `rebound behaviours`.
 
-use rebound_sim::valkey::{Base, Remedy};
+use rebound_sim::valkey::{BaseVersion, Remedy};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -50,10 +50,10 @@ impl From<Remedy> for RemedyEntry {
 }
 
 fn bases(remedy: Remedy) -> Vec<&'static str> {
-    Base::ALL
+    BaseVersion::ALL
         .into_iter()
-        .filter(|base| base.behaviour().open_to().contains(&remedy))
-        .map(Base::name)
+        .filter(|base| base.behaviour().compatible_remedies().contains(&remedy))
+        .map(BaseVersion::name)
         .collect()
 }
 

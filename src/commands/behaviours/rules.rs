@@ -1,10 +1,10 @@
 //! The rules in which server versions differ, with their JSON names and their display names.
 
 use rebound_sim::valkey::{
-    Behaviour, BlockedClients, ClientGuard, CountedRefusals, Demotion, DualChannelReply,
-    ElectionDelay, EmptyStream, FailoverTarget, FailureReports, Gate, GossipChoice, LostElection,
-    News, PostponedUnblock, Promotion, RedirectEpoch, RedirectInMulti, SnapshotReader,
-    StalePackets, WhileInProgress,
+    Behaviour, BlockedClients, BroadcastPolicy, ClientGuard, CountedRefusals, Demotion,
+    DualChannelReply, ElectionDelay, EmptyStream, FailoverTarget, FailureReports, Gate,
+    GossipChoice, LostElection, PostponedUnblock, Promotion, RedirectEpoch, RedirectInMulti,
+    SnapshotReader, StalePackets, WhileInProgress,
 };
 
 /// One row of `rebound behaviours`.
@@ -252,8 +252,8 @@ pub(super) const CLUSTER: &[VersionRule] = &[
         yes_or_no(b.cluster.gossip_about_lost)
     }),
     rule("news", "role change announced", |b| match b.cluster.news {
-        News::WithNextPing => "next ping",
-        News::AtOnce | News::AlsoOfSubReplicas => "at once",
+        BroadcastPolicy::WithNextPing => "next ping",
+        BroadcastPolicy::AtOnce | BroadcastPolicy::AlsoOfSubReplicas => "at once",
     }),
     rule("demoted: slots", "demoted primary's slots", |b| {
         either(b.cluster.slots_outlive_role, "until claimed", "nobody's")

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_batch::Error;
-use rebound_batch::check::{CheckError, Item, Judged, What};
+use rebound_batch::check::{CheckError, CheckTask, TaskResult, TaskSubject};
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
 
@@ -25,12 +25,12 @@ pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
 }
 
 /// Adds a case for each item.
-pub fn add(ci_report: &mut CiReport, items: &[(Item, Judged)]) {
+pub fn add(ci_report: &mut CiReport, items: &[(CheckTask, TaskResult)]) {
     let cases = items.iter().map(|(item, judged)| case(item, judged));
     ci_report.cases.extend(cases);
 }
 
-fn broken(item: &Item, error: &Error) -> CiCase {
+fn broken(item: &CheckTask, error: &Error) -> CiCase {
     CiCase {
         status: CaseStatus::Broken,
         found: error.to_string(),
@@ -38,7 +38,7 @@ fn broken(item: &Item, error: &Error) -> CiCase {
     }
 }
 
-fn case(item: &Item, judged: &Judged) -> CiCase {
+fn case(item: &CheckTask, judged: &TaskResult) -> CiCase {
     let found = &judged.item;
     let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
     CiCase {
@@ -61,13 +61,13 @@ fn case(item: &Item, judged: &Judged) -> CiCase {
 }
 
 /// Returns the checks that must have no finding, with the explicitly named ones first.
-fn forbidden_checks(item: &Item) -> Vec<CheckId> {
+fn forbidden_checks(item: &CheckTask) -> Vec<CheckId> {
     let expectation = match &item.what {
-        What::Seed(_, regression) => {
+        TaskSubject::Seed(_, regression) => {
             let is_new = |check: &CheckId| !regression.findings.contains(check);
             return CheckId::ALL.into_iter().filter(is_new).collect();
         }
-        What::Expectation(index, _) => &item.plan.expect[*index],
+        TaskSubject::Expectation(index, _) => &item.plan.expect[*index],
     };
     let mut checks = expectation.never.clone();
     checks.extend(expectation.max_chain.map(|_| CheckId::Bounce));
@@ -79,10 +79,12 @@ fn forbidden_checks(item: &Item) -> Vec<CheckId> {
 }
 
 /// Returns the item's case without a result.
-fn pending(item: &Item) -> CiCase {
+fn pending(item: &CheckTask) -> CiCase {
     let (subject, seeds) = match item.what {
-        What::Seed(seed, _) => (CaseSubject::Regression(seed), format!("seed {seed}")),
-        What::Expectation(_, seeds) => (CaseSubject::Expectation, format!("seeds 0..{seeds}")),
+        TaskSubject::Seed(seed, _) => (CaseSubject::Regression(seed), format!("seed {seed}")),
+        TaskSubject::Expectation(_, seeds) => {
+            (CaseSubject::Expectation, format!("seeds 0..{seeds}"))
+        }
     };
     CiCase {
         scenario: SourceLocation::of(&item.plan.path).file,

@@ -2,7 +2,7 @@
 
 use rebound_batch::CheckOptions;
 use rebound_sim::results::{CheckKind, CheckOutcome, CheckReport};
-use rebound_sim::scenario::plain;
+use rebound_sim::scenario::escape;
 
 use crate::output::{Output, Style};
 use crate::render::text::format::check_totals;
@@ -26,10 +26,10 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
         text.push_str(&format!(
             "{}  {} under {}, {kind} {}: {}\n",
             out.paint(style, word),
-            plain(&item.scenario),
+            escape(&item.scenario),
             item.behaviour,
             item.seeds,
-            plain(&item.expected)
+            escape(&item.expected)
         ));
         if let Some(replay) = &item.replay
             && item.outcome != CheckOutcome::NotJudged

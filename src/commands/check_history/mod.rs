@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use rebound_batch::files;
-use rebound_history::{History, ObjectKind, Reading};
+use rebound_history::{History, ObjectKind, ParseOptions};
 
 pub use self::report::HistoriesReport;
 use self::report::{HistoryReport, HistoryVerdict};
@@ -41,7 +41,7 @@ fn object_parser() -> impl TypedValueParser<Value = ObjectKind> {
 
 /// Checks each history. All files are parsed first, so that an invalid one fails early.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let reading = Reading {
+    let reading = ParseOptions {
         object: arguments.model,
         initial: arguments.initial.clone(),
     };
@@ -68,7 +68,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(exit(&report))
 }
 
-fn read(path: &Path, reading: &Reading) -> Result<History, Failure> {
+fn read(path: &Path, reading: &ParseOptions) -> Result<History, Failure> {
     let text = files::read_text(path)?;
     History::read(&text, reading)
         .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))

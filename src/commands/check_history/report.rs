@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rebound_history::{History, Judgement, Misfit, Reading};
+use rebound_history::{History, Judgement, ParseOptions, Violation};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -122,7 +122,12 @@ impl HistoriesReport {
 
 impl HistoryReport {
     /// Checks `history`.
-    pub fn new(path: &Path, history: &History, guessed: bool, reading: &Reading) -> HistoryReport {
+    pub fn new(
+        path: &Path,
+        history: &History,
+        guessed: bool,
+        reading: &ParseOptions,
+    ) -> HistoryReport {
         let (verdict, misfits, why) = match history.judge() {
             // Such a history is trivially linearizable, which says nothing about the system.
             Judgement::Linearizable if history.counts.ok == 0 => {
@@ -157,8 +162,8 @@ impl HistoryReport {
     }
 }
 
-impl From<Misfit> for ViolationReport {
-    fn from(violation: Misfit) -> ViolationReport {
+impl From<Violation> for ViolationReport {
+    fn from(violation: Violation) -> ViolationReport {
         let operation = violation.operation;
         ViolationReport {
             keys: violation.keys,

@@ -12,7 +12,7 @@ use rebound_batch::CompareOptions;
 use rebound_batch::compare::{
     CompareOutcome, CompareReport, Metric, ScenarioComparison, check_behaviours,
 };
-use rebound_sim::results::Writes;
+use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -128,7 +128,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 fn warnings_of(plan: &Plan, versions: Versions<'_>, scenario: &ScenarioComparison) -> Vec<String> {
     let mut all = warnings::of_scenario(plan, versions);
     for column in &scenario.behaviours {
-        let writes = Writes {
+        let writes = WriteCounts {
             lost: rows::sum(column, Metric::LostWrites),
             duplicated: rows::sum(column, Metric::DuplicateWrites),
         };

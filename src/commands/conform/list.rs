@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::{Drivability, undrivable};
+use rebound_sim::scenario::{LiveObstacle, live_obstacles};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -41,8 +41,8 @@ pub struct UnsupportedPart {
     pub why: String,
 }
 
-impl From<Drivability> for UnsupportedPart {
-    fn from(Drivability { place, why }: Drivability) -> UnsupportedPart {
+impl From<LiveObstacle> for UnsupportedPart {
+    fn from(LiveObstacle { place, why }: LiveObstacle) -> UnsupportedPart {
         UnsupportedPart { place, why }
     }
 }
@@ -52,7 +52,7 @@ pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, F
     let listed = plans.iter().map(|plan| ListedScenario {
         scenario: plan.path.clone(),
         live: plan.live,
-        cannot: undrivable(plan)
+        cannot: live_obstacles(plan)
             .into_iter()
             .map(UnsupportedPart::from)
             .collect(),

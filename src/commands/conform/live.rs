@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
-use rebound_batch::pool::{Collector, Order, Outcome, Pool};
-use rebound_conform::live::{Binary, fixed, judge};
-use rebound_conform::recording::Line;
-use rebound_conform::{Envelope, judged_live};
+use rebound_batch::pool::{Collector, JobOutcome, Pool, ResultOrder};
+use rebound_conform::live::{ServerBinary, plan_for_seed, verdict};
+use rebound_conform::recording::RecordedLine;
+use rebound_conform::{Envelope, check_live_support};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Drivability, Plan, shell_path, undrivable};
+use rebound_sim::scenario::{LiveObstacle, Plan, live_obstacles, shell_path};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
@@ -32,11 +32,11 @@ use rebound_batch::files;
 
 /// One live run.
 struct LiveJob<'a> {
-    binary: &'a Binary,
+    binary: &'a ServerBinary,
     plan: &'a Arc<Plan>,
     /// `plan`, with its random faults fixed to those of the seed.
     driven: Arc<Plan>,
-    left_out: Vec<Drivability>,
+    left_out: Vec<LiveObstacle>,
     n: u32,
 }
 
@@ -75,10 +75,10 @@ pub fn run(
         };
         std::fs::create_dir_all(folder).map_err(failed)?;
     }
-    let binaries: Result<Vec<Binary>, Failure> = arguments
+    let binaries: Result<Vec<ServerBinary>, Failure> = arguments
         .server
         .iter()
-        .map(|path| Ok(Binary::find(path, forced)?))
+        .map(|path| Ok(ServerBinary::find(path, forced)?))
         .collect();
     let binaries = binaries?;
     let timeout = Duration::from_secs(arguments.timeout);
@@ -110,7 +110,7 @@ pub fn run(
     let mut items = Vec::new();
     for binary in &binaries {
         for plan in &plans {
-            let (driven, left_out) = fixed(plan, arguments.seed.unwrap_or(0));
+            let (driven, left_out) = plan_for_seed(plan, arguments.seed.unwrap_or(0));
             items.extend((1..=arguments.repeat).map(|n| LiveJob {
                 binary,
                 plan,
@@ -148,10 +148,10 @@ fn run_all<I: Sync>(
         runs: Vec::new(),
         bar: &bar,
     };
-    let outcome = Pool::new(usize::from(jobs), Order::AsDone).run(
+    let outcome = Pool::new(usize::from(jobs), ResultOrder::AsDone).run(
         items,
         || (),
-        |(), item, _| Outcome::from(work(item)),
+        |(), item, _| JobOutcome::from(work(item)),
         &mut driven,
     );
     bar.finish_and_clear();
@@ -185,7 +185,7 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// Rejects a plan that live servers cannot run. With `--seed`, unsupported random faults are
 /// allowed: they are left out and reported.
 fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
-    let mut steps = undrivable(plan);
+    let mut steps = live_obstacles(plan);
     if seed.is_some() {
         steps.retain(|step| !step.place.starts_with("faults.may"));
     }
@@ -232,7 +232,7 @@ impl LiveJob<'_> {
         let findings = match arguments.seed {
             Some(seed) => {
                 let model = Runner::new(self.plan.clone(), behaviour).run(seed, &mut NoTrace);
-                judge::findings(&model, &run.judged)
+                verdict::judge_findings(&model, &run.judged)
             }
             None => Vec::new(),
         };
@@ -249,7 +249,7 @@ impl LiveJob<'_> {
                 .filter_map(|check| {
                     Some(UnsupportedPart {
                         place: check.name().to_owned(),
-                        why: judged_live(check).err()?.to_owned(),
+                        why: check_live_support(check).err()?.to_owned(),
                     })
                 })
                 .collect(),
@@ -267,7 +267,11 @@ impl LiveJob<'_> {
 }
 
 /// Writes a recording as JSON Lines and returns its path.
-fn save_recording(folder: &Path, item: &LiveJob<'_>, lines: &[Line]) -> Result<String, Failure> {
+fn save_recording(
+    folder: &Path,
+    item: &LiveJob<'_>,
+    lines: &[RecordedLine],
+) -> Result<String, Failure> {
     let name = format!("{}-{}-{}.jsonl", item.binary.label, item.plan.name, item.n);
     let path: PathBuf = folder.join(name);
     let mut text = String::new();

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rebound_batch::Seeds;
 use rebound_batch::files;
-use rebound_conform::live::{Binary, LiveError, LiveRun, judge};
+use rebound_conform::live::{LiveError, LiveRun, ServerBinary, verdict};
 use rebound_conform::{Agreement, Envelope};
 use rebound_sim::scenario::{Plan, parse};
 use schemars::JsonSchema;
@@ -48,7 +48,7 @@ pub struct MinimalScenario {
 
 /// A random scenario on one server.
 pub struct RandomTrial<'a> {
-    pub binary: &'a Binary,
+    pub binary: &'a ServerBinary,
     pub seed: u64,
     pub timeout: Duration,
     /// The most candidates to try when minimising. Each takes a few seconds.
@@ -124,7 +124,7 @@ impl RandomTrial<'_> {
         let mut best = first;
         let scenario = rebound_generate::smallest(scenario, self.tries, |smaller| {
             let smaller = plan(smaller, self.seed)?;
-            if !rebound_sim::scenario::undrivable(&smaller).is_empty() {
+            if !rebound_sim::scenario::live_obstacles(&smaller).is_empty() {
                 return Ok(false);
             }
             let attempts = self.repeat(&smaller, Some(&wanted))?;
@@ -208,7 +208,7 @@ fn attempt(
             thrown_away: driven.thrown_away,
         }),
         Err(error) if error.underway => Ok(LiveAttempt {
-            agreement: trial.agreement(n, vec![judge::no_end(&error)]),
+            agreement: trial.agreement(n, vec![verdict::aborted_run(&error)]),
             run: None,
             thrown_away: 0,
         }),

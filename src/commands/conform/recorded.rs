@@ -6,8 +6,10 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use flate2::read::MultiGzDecoder;
-use rebound_conform::recording::{Event, Line};
-use rebound_conform::{Agreement, Observation, Outcome, against_model, cluster, parse};
+use rebound_conform::recording::{LineEvent, RecordedLine};
+use rebound_conform::{
+    Agreement, Observation, ObservationOutcome, cluster, compare_recording, parse,
+};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::Behaviour;
 
@@ -48,7 +50,7 @@ pub fn run(
                 if !series.accepts(&run.agreement) {
                     series.compare(runs.last_mut());
                 }
-                if cluster::describes_itself(&lines) {
+                if cluster::has_topology(&lines) {
                     series.add(&run.agreement, lines, behaviour);
                 }
                 runs.push(run);
@@ -68,7 +70,7 @@ pub fn run(
 #[derive(Default)]
 struct RecordingSeries {
     of: Option<(String, String, &'static Behaviour)>,
-    recordings: Vec<Vec<Line>>,
+    recordings: Vec<Vec<RecordedLine>>,
 }
 
 impl RecordingSeries {
@@ -79,7 +81,7 @@ impl RecordingSeries {
         self.of.as_ref().is_none_or(same)
     }
 
-    fn add(&mut self, of: &Agreement, lines: Vec<Line>, behaviour: &'static Behaviour) {
+    fn add(&mut self, of: &Agreement, lines: Vec<RecordedLine>, behaviour: &'static Behaviour) {
         self.of = Some((of.label.clone(), of.variant.clone(), behaviour));
         self.recordings.push(lines);
     }
@@ -90,7 +92,7 @@ impl RecordingSeries {
         let recordings = std::mem::take(&mut self.recordings);
         if let (Some((_, _, behaviour)), Some(last)) = (self.of.take(), last)
             && recordings.len() > 1
-            && let Ok(observed) = cluster::together(&recordings, behaviour)
+            && let Ok(observed) = cluster::compare_recordings(&recordings, behaviour)
         {
             last.agreement.observations.extend(observed);
         }
@@ -103,7 +105,7 @@ fn unreadable(file: &Path, why: String) -> ConformRun {
     let row = Observation {
         what: "the file".to_owned(),
         compared: 0,
-        outcome: Outcome::NotCompared { why },
+        outcome: ObservationOutcome::NotCompared { why },
     };
     recorded_run(
         file,
@@ -160,7 +162,7 @@ fn collect_files(path: &Path, named: bool, files: &mut Vec<RecordingFile>) -> Re
 fn compare(
     file: &Path,
     forced: Option<&'static Behaviour>,
-) -> Result<(ConformRun, Vec<Line>, &'static Behaviour), String> {
+) -> Result<(ConformRun, Vec<RecordedLine>, &'static Behaviour), String> {
     let shown = file.display();
     let text = read_text(file).map_err(|error| format!("cannot read {shown}: {error}"))?;
     let lines = parse(&text).map_err(|error| format!("{shown}: {error}"))?;
@@ -169,7 +171,7 @@ fn compare(
         None => recorded_behaviour(&lines).map_err(|why| format!("{shown}: {why}"))?,
     };
     let agreement =
-        against_model(&lines, behaviour).map_err(|error| format!("{shown}: {error}"))?;
+        compare_recording(&lines, behaviour).map_err(|error| format!("{shown}: {error}"))?;
     Ok((recorded_run(file, agreement), lines, behaviour))
 }
 
@@ -190,9 +192,9 @@ fn read_text(file: &Path) -> std::io::Result<String> {
 }
 
 /// Returns the behaviour for the recording's label, or else for its server's version line.
-fn recorded_behaviour(lines: &[Line]) -> Result<&'static Behaviour, String> {
+fn recorded_behaviour(lines: &[RecordedLine]) -> Result<&'static Behaviour, String> {
     let meta = lines.first().map(|line| &line.event);
-    let Some(Event::Meta { label, version, .. }) = meta else {
+    let Some(LineEvent::Meta { label, version, .. }) = meta else {
         return Err("does not start with a \"meta\" line; expected a recording".to_owned());
     };
     let known = Behaviour::of_server(label).or_else(|| Behaviour::of_server(version));

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-use rebound_conform::distributions::{Measured, compare, not_compared};
-use rebound_conform::live::Binary;
+use rebound_conform::distributions::{RunMeasurements, compare, not_compared};
+use rebound_conform::live::ServerBinary;
 use rebound_conform::recording::DRIVEN;
-use rebound_conform::{Observation, Outcome, rows};
+use rebound_conform::{Observation, ObservationOutcome, format_observations};
 use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -44,7 +44,7 @@ pub enum RepeatVerdict {
 impl RepeatedRuns {
     pub fn verdict(&self) -> RepeatVerdict {
         let mut all = self.observations.iter();
-        let agrees = all.any(|one| one.outcome == Outcome::Agrees);
+        let agrees = all.any(|one| one.outcome == ObservationOutcome::Agrees);
         if self.observations.iter().any(Observation::differs) {
             RepeatVerdict::Differs
         } else if agrees {
@@ -65,7 +65,7 @@ impl RepeatedRuns {
         let title = format!("{word}  {label} {DRIVEN}-{scenario}, {runs} runs together");
         let title = format!("{title}, against {}", self.behaviour);
         if full || self.verdict() != RepeatVerdict::Agrees {
-            return format!("{title}\n{}", rows(&self.observations));
+            return format!("{title}\n{}", format_observations(&self.observations));
         }
         let compared: u32 = self.observations.iter().map(|o| o.compared).sum();
         format!("{title}: {compared} distributions\n")
@@ -81,7 +81,7 @@ pub struct RepeatCollector {
     repeat: u32,
     /// The value of `--seed`.
     seed: Option<u64>,
-    measured: Mutex<BTreeMap<RepeatKey, Vec<Measured>>>,
+    measured: Mutex<BTreeMap<RepeatKey, Vec<RunMeasurements>>>,
     compared: Mutex<BTreeMap<RepeatKey, RepeatedRuns>>,
 }
 
@@ -96,7 +96,7 @@ impl RepeatCollector {
     }
 
     /// Adds a run's measurements. The last repeat triggers the comparison.
-    pub fn add(&self, binary: &Binary, plan: &Arc<Plan>, run: Measured) {
+    pub fn add(&self, binary: &ServerBinary, plan: &Arc<Plan>, run: RunMeasurements) {
         if self.repeat == 1 {
             return;
         }
@@ -128,7 +128,7 @@ impl RepeatCollector {
     }
 
     /// Removes and returns the comparison, if all repeats have finished.
-    pub fn take(&self, binary: &Binary, plan: &Plan) -> Option<RepeatedRuns> {
+    pub fn take(&self, binary: &ServerBinary, plan: &Plan) -> Option<RepeatedRuns> {
         let key = (binary.path.clone(), plan.path.clone());
         lock(&self.compared).remove(&key)
     }

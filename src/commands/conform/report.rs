@@ -1,8 +1,8 @@
 //! The JSON and text output of `rebound conform`.
 
 use rebound_conform::Agreement;
-use rebound_conform::live::Binary;
-use rebound_conform::live::judge::{FindingJudged, Verdict};
+use rebound_conform::live::ServerBinary;
+use rebound_conform::live::verdict::{FindingVerdict, LiveVerdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -43,7 +43,7 @@ pub struct ConformRun {
     /// With `--seed`, the parts of the simulated run that live servers do not support.
     pub left_out: Vec<UnsupportedPart>,
     /// With `--seed`, the verdict of the real servers on each simulated finding.
-    pub findings: Vec<FindingJudged>,
+    pub findings: Vec<FindingVerdict>,
     /// The path of the saved recording.
     pub recording: Option<String>,
     /// The number of earlier attempts that were discarded because the machine was too busy to keep
@@ -55,7 +55,7 @@ pub struct ConformRun {
 
 impl ConformRun {
     /// Returns the entry for a random scenario.
-    pub fn random(binary: &Binary, outcome: RandomOutcome) -> ConformRun {
+    pub fn random(binary: &ServerBinary, outcome: RandomOutcome) -> ConformRun {
         ConformRun {
             source: binary.path.display().to_string(),
             agreement: outcome.agreement,
@@ -71,7 +71,7 @@ impl ConformRun {
     /// Returns whether every comparison agrees and no finding is refuted. For a random scenario,
     /// only persistent differences count.
     fn agrees(&self) -> bool {
-        let refuted = |finding: &FindingJudged| finding.verdict == Verdict::Refuted;
+        let refuted = |finding: &FindingVerdict| finding.verdict == LiveVerdict::Refuted;
         match &self.random {
             Some(random) => random.smallest.is_none(),
             None => self.agreement.agrees() && !self.findings.iter().any(refuted),
@@ -174,9 +174,9 @@ impl ConformRun {
         }
         for finding in &self.findings {
             let (style, word) = match finding.verdict {
-                Verdict::Confirmed => (Style::Good, "confirmed    "),
-                Verdict::Refuted => (Style::Bad, "REFUTED      "),
-                Verdict::CannotBeJudged => (Style::Warning, "not judged   "),
+                LiveVerdict::Confirmed => (Style::Good, "confirmed    "),
+                LiveVerdict::Refuted => (Style::Bad, "REFUTED      "),
+                LiveVerdict::CannotBeJudged => (Style::Warning, "not judged   "),
             };
             text.push_str(&format!(
                 "  {} {}\n    model  {}\n    real   {}\n",

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rebound_conform::at_peace;
+use rebound_conform::after_warm_up;
 use rebound_conform::live::LiveRun;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
@@ -41,7 +41,7 @@ impl Stories {
             real.record(record);
         }
         // A live run starts once the replicas have connected, so skip the model's warm-up.
-        let (later, begins) = at_peace(plan);
+        let (later, begins) = after_warm_up(plan);
         let later = Arc::new(later);
         filter.from = begins;
         let mut model = StorySink::new(&later, behaviour, filter, Vec::new());

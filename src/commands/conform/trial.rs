@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rebound_conform::cluster::driven;
-use rebound_conform::live::{Binary, LiveError, LiveRun, drive, judge};
+use rebound_conform::cluster::live_history;
+use rebound_conform::live::{LiveError, LiveRun, ServerBinary, drive, verdict};
 use rebound_conform::recording::DRIVEN;
 use rebound_conform::{Agreement, Envelope, Observation};
 use rebound_sim::scenario::Plan;
-use rebound_sim::sentinel::Release;
+use rebound_sim::sentinel::SentinelRelease;
 
 /// The initial number of simulated runs that a live run is compared with.
 const SEEDS: u64 = 20;
@@ -19,7 +19,7 @@ const MAX_DISCARDED: u32 = 5;
 /// A scenario and the server binary to run it on.
 #[derive(Clone, Copy)]
 pub struct LiveTrial<'a> {
-    pub binary: &'a Binary,
+    pub binary: &'a ServerBinary,
     pub plan: &'a Arc<Plan>,
     /// The seed for the clients' random choices.
     pub seed: u64,
@@ -39,7 +39,7 @@ impl LiveTrial<'_> {
         let mut plan = (**self.plan).clone();
         if let Some(sentinel) = &mut plan.sentinel {
             // Live Sentinels use the same binary as the servers.
-            sentinel.config.release = Release::of_server(&self.binary.label);
+            sentinel.config.release = SentinelRelease::of_server(&self.binary.label);
         }
         Envelope::new(Arc::new(plan), self.binary.behaviour, SEEDS)
     }
@@ -58,12 +58,12 @@ impl LiveTrial<'_> {
 
     /// Compares a live run with the simulated runs.
     pub fn compare(&self, run: &LiveRun, n: u32, envelope: &mut Envelope) -> Agreement {
-        let mut observations = judge::sound(run);
+        let mut observations = verdict::check_replies(run);
         let cluster = self.plan.cluster.as_ref();
-        let story = cluster.map(|_| driven(self.plan, &run.lines));
+        let story = cluster.map(|_| live_history(self.plan, &run.lines));
         let watched = run.sentinels(self.plan);
         let (story, watched) = (story.as_ref(), watched.as_ref());
-        let compared = envelope.hold(&run.seen, &run.judged, &run.missed, story, watched);
+        let compared = envelope.compare(&run.seen, &run.judged, &run.missed, story, watched);
         observations.extend(compared);
         self.agreement(n, observations)
     }

@@ -1,7 +1,7 @@
 //! The text output of `rebound mutate`.
 
 use rebound_batch::MutateReport;
-use rebound_batch::mutate::{Mutated, Outcome, Tried};
+use rebound_batch::mutate::{Mutant, MutantOutcome, ScenarioMutants};
 use rebound_sim::valkey::Defect;
 
 use crate::output::{Output, Style};
@@ -9,7 +9,7 @@ use crate::render::text::format::{count, labelled, wrap};
 
 /// Returns the details for a single scenario, or a summary by defect for several.
 pub fn text(out: &Output, report: &MutateReport) -> String {
-    let (passing, others): (Vec<&Mutated>, Vec<&Mutated>) =
+    let (passing, others): (Vec<&ScenarioMutants>, Vec<&ScenarioMutants>) =
         (report.scenarios.iter()).partition(|scenario| scenario.unexpected.is_none());
     let mut text: String = others
         .iter()
@@ -24,7 +24,7 @@ pub fn text(out: &Output, report: &MutateReport) -> String {
 }
 
 /// Reports a scenario that fails without any defect, which makes its mutants meaningless.
-fn unexpected(out: &Output, scenario: &Mutated, seeds: &str) -> String {
+fn unexpected(out: &Output, scenario: &ScenarioMutants, seeds: &str) -> String {
     let (expected, found) = (&scenario.expected, &scenario.unexpected);
     let words = |words: &Option<String>| words.as_deref().unwrap_or_default().to_owned();
     format!(
@@ -37,15 +37,15 @@ fn unexpected(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     )
 }
 
-fn single_scenario(out: &Output, scenario: &Mutated, seeds: &str) -> String {
+fn single_scenario(out: &Output, scenario: &ScenarioMutants, seeds: &str) -> String {
     let number = |outcome| scenario.with(outcome).count();
     let mut text = format!(
         "{} under {}, seeds {seeds}: {} detected, {} survived, {} not reached\n",
         scenario.scenario,
         scenario.behaviour,
-        number(Outcome::Noticed),
-        number(Outcome::Unseen),
-        number(Outcome::NotReached)
+        number(MutantOutcome::Noticed),
+        number(MutantOutcome::Unseen),
+        number(MutantOutcome::NotReached)
     );
     if out.quiet() {
         return text;
@@ -55,12 +55,15 @@ fn single_scenario(out: &Output, scenario: &Mutated, seeds: &str) -> String {
              a detection.";
         text.push_str(&wrap(how, "  "));
     }
-    let detected = |tried: &Tried| {
+    let detected = |tried: &Mutant| {
         let by = tried.by.as_deref().unwrap_or_default();
         let seed = tried.seed.as_deref().unwrap_or_default();
         entry(&tried.defect, &format!("{by}, seed {seed}"))
     };
-    let detected: String = scenario.with(Outcome::Noticed).map(detected).collect();
+    let detected: String = scenario
+        .with(MutantOutcome::Noticed)
+        .map(detected)
+        .collect();
     text.push_str(&section(out, "Detected by", &detected));
     let names = |outcome| -> Vec<&str> {
         let with = scenario.with(outcome);
@@ -68,10 +71,10 @@ fn single_scenario(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     };
     text.push_str(&undetected(
         out,
-        &names(Outcome::Unseen),
-        &names(Outcome::NotReached),
+        &names(MutantOutcome::Unseen),
+        &names(MutantOutcome::NotReached),
     ));
-    let not_applicable = list(&names(Outcome::NotBroken));
+    let not_applicable = list(&names(MutantOutcome::NotBroken));
     text + &section(
         out,
         "Not applicable: this version already behaves that way",
@@ -81,7 +84,7 @@ fn single_scenario(out: &Output, scenario: &Mutated, seeds: &str) -> String {
 
 /// Lists the undetected defects, with a description of those that changed a run.
 fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
-    let what = |name: &&str| entry(name, Defect::named(name).map_or("", Defect::what));
+    let what = |name: &&str| entry(name, Defect::named(name).map_or("", Defect::description));
     let survived: String = survived.iter().map(what).collect();
     section(
         out,
@@ -94,23 +97,23 @@ fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
     )
 }
 
-fn many_scenarios(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
+fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutants], seeds: &str) -> String {
     let (mut detected, mut survived, mut not_reached) = (String::new(), Vec::new(), Vec::new());
     let (mut tried, mut number) = (0, 0);
     for defect in Defect::ALL.map(Defect::name) {
-        let with = |outcome: Outcome| {
-            let has = move |scenario: &&&Mutated| {
+        let with = |outcome: MutantOutcome| {
+            let has = move |scenario: &&&ScenarioMutants| {
                 scenario.with(outcome).any(|tried| tried.defect == defect)
             };
             scenarios.iter().filter(has)
         };
-        let by = with(Outcome::Noticed).count() as u64;
-        if let Some(first) = with(Outcome::Noticed).next() {
+        let by = with(MutantOutcome::Noticed).count() as u64;
+        if let Some(first) = with(MutantOutcome::Noticed).next() {
             number += 1;
             detected += &entry(defect, &format!("{by}, {}", first.scenario));
-        } else if with(Outcome::Unseen).next().is_some() {
+        } else if with(MutantOutcome::Unseen).next().is_some() {
             survived.push(defect);
-        } else if with(Outcome::NotReached).next().is_some() {
+        } else if with(MutantOutcome::NotReached).next().is_some() {
             not_reached.push(defect);
         } else {
             continue;

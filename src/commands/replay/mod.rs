@@ -8,11 +8,11 @@ pub use lines::story_line;
 use std::iter::Peekable;
 
 use clap::{ArgGroup, Args, ValueEnum};
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::Record;
-use rebound_view::{Filter, LineSink, StoryKind, StoryLine, StorySink};
+use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
 use crate::arguments::{SeededRunArguments, WindowArguments};
 use crate::commands::cause;
@@ -161,8 +161,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// Executes the run and prints its story. `verify` compares the result with the other run's.
 fn print_story(
     arguments: &Arguments,
-    case: &Case,
-    filter: &Filter,
+    case: &RunSpec,
+    filter: &StoryFilter,
     out: &mut Output,
     verify: impl FnOnce(&RunReport) -> Result<(), Failure>,
 ) -> Result<Exit, Failure> {
@@ -203,7 +203,7 @@ fn print_story(
     Ok(report.verdict.into())
 }
 
-fn filter(arguments: &Arguments, case: &Case) -> Result<Filter, Failure> {
+fn filter(arguments: &Arguments, case: &RunSpec) -> Result<StoryFilter, Failure> {
     let names = case.names();
     let clients: Result<Vec<_>, _> = arguments
         .client
@@ -218,12 +218,12 @@ fn filter(arguments: &Arguments, case: &Case) -> Result<Filter, Failure> {
         .collect();
     let nodes = nodes.map_err(Failure::usage)?;
     let mut filter = if arguments.all {
-        Filter {
+        StoryFilter {
             clients: (!clients.is_empty()).then_some(clients),
-            ..Filter::all()
+            ..StoryFilter::all()
         }
     } else {
-        Filter::story(clients)
+        StoryFilter::story(clients)
     };
     filter.nodes = (!nodes.is_empty()).then_some(nodes);
     if !arguments.kind.is_empty() {

@@ -6,14 +6,14 @@ use rebound_engine::Time;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Record, Sink};
-use rebound_view::{ClientState, Filter, NodeState, Run, StateReport};
+use rebound_view::{ClientState, NodeState, RunState, StateReport, StoryFilter};
 
 use crate::exit::{Failure, check_identical};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped, instant};
 use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 
 /// Repeats the run and prints its state just before `filter.until`, for the nodes and clients that
 /// the filter selects.
@@ -21,13 +21,13 @@ use rebound_batch::verify::Case;
 /// # Errors
 /// If the run differs from `report`, or the output cannot be written.
 pub fn show(
-    case: &Case,
+    case: &RunSpec,
     report: &RunReport,
-    filter: &Filter,
+    filter: &StoryFilter,
     out: &mut Output,
 ) -> Result<(), Failure> {
     let mut sink = StateSink {
-        run: Run::new(&case.plan, case.behaviour),
+        run: RunState::new(&case.plan, case.behaviour),
         until: filter.until,
     };
     let again = out.with_spinner(&case.title(), || case.run(&mut sink))?;
@@ -55,7 +55,7 @@ pub fn show(
 
 /// Applies the records before `until` to `run`.
 struct StateSink {
-    run: Run,
+    run: RunState,
     until: Time,
 }
 

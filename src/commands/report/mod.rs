@@ -10,9 +10,9 @@ mod simulate;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rebound_batch::across::{Followed, are_of, follow};
-use rebound_sim::results::Same;
-use rebound_sim::scenario::plain;
+use rebound_batch::baseline::{TrackedFinding, check_scenario, follow};
+use rebound_sim::results::FindingSignature;
+use rebound_sim::scenario::escape;
 use serde::Serialize;
 
 use crate::arguments::baseline::findings_of;
@@ -94,14 +94,14 @@ struct WrittenReport<'a> {
 struct FindingEntry<'a> {
     course: &'a str,
     #[serde(flatten)]
-    same: &'a Same,
+    same: &'a FindingSignature,
     runs: u64,
     of: u64,
     first_seed: &'a str,
 }
 
-impl<'a> From<&'a Followed> for FindingEntry<'a> {
-    fn from(entry: &'a Followed) -> FindingEntry<'a> {
+impl<'a> From<&'a TrackedFinding> for FindingEntry<'a> {
+    fn from(entry: &'a TrackedFinding) -> FindingEntry<'a> {
         FindingEntry {
             course: entry.course.name(),
             same: &entry.same,
@@ -154,7 +154,7 @@ fn announce(
     kind: &str,
     path: &Path,
     remark: &str,
-    statuses: &[Followed],
+    statuses: &[TrackedFinding],
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let shown = path.display().to_string();
@@ -169,7 +169,7 @@ fn announce(
         out.text(&format!("{shown}\n"))?;
     } else {
         let since = baseline::text(statuses);
-        out.text(&format!("wrote {}{remark}\n{since}", plain(&shown)))?;
+        out.text(&format!("wrote {}{remark}\n{since}", escape(&shown)))?;
     }
     if arguments.open {
         out.flush()?;
@@ -206,7 +206,7 @@ impl Arguments {
 
 /// Returns the last result among the inputs, with the status of its findings relative to the
 /// earlier ones. If the inputs are scenarios, it runs them.
-fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<Followed>), Failure> {
+fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<TrackedFinding>), Failure> {
     let mut scenarios = Vec::new();
     let mut documents = Vec::new();
     for path in &arguments.inputs {
@@ -240,7 +240,7 @@ fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<Followed>)
         let earlier = documents.iter();
         let earlier = earlier.map(|(path, entry)| findings_of(entry, path));
         let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
-        are_of(&earlier, now.scenario())?;
+        check_scenario(&earlier, now.scenario())?;
         follow(&earlier, &now)
     };
     Ok((add_diagram(arguments, &path, last, out)?, statuses))

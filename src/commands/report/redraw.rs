@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_sim::results::RunReport;
-use rebound_view::Window;
+use rebound_view::TimeWindow;
 
 use crate::arguments::{behaviour_named, load};
 use crate::exit::Failure;
@@ -21,7 +21,7 @@ pub fn redraw(
     report: RunReport,
     source: &Path,
     named: Option<&Path>,
-    window: Window,
+    window: TimeWindow,
 ) -> Result<RunPageData, Failure> {
     let built_in = BuiltIn::find(&report.scenario).and_then(|scenario| scenario.load().ok());
     let plan = match named {
@@ -52,7 +52,7 @@ pub fn redraw(
             report.scenario, report.scenario_hash
         )),
         (Some(plan), Ok(behaviour), Ok(seed)) => {
-            let case = Case {
+            let case = RunSpec {
                 plan,
                 behaviour,
                 seed,

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use rebound_batch::compare::CompareOutcome;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{CheckOptions, CompareOptions, Seeds, SweepOptions};
 use rebound_sim::results::Verdict;
 
@@ -162,13 +162,13 @@ fn side_by_side_document(
     let window = arguments.window.window()?;
     let seed = arguments.seed.unwrap_or(RunArguments::DEFAULT_SEED);
     let (plan, _) = load(scenario, None)?;
-    let cases = behaviours.into_iter().map(|behaviour| Case {
+    let cases = behaviours.into_iter().map(|behaviour| RunSpec {
         plan: plan.clone(),
         behaviour,
         seed,
         schedule: None,
     });
-    let cases: Vec<Case> = cases.collect();
+    let cases: Vec<RunSpec> = cases.collect();
     out.with_spinner(&cases[0].title(), || {
         Ok(Document::SideBySide(Box::new(SideBySide::new(
             &cases, window,

@@ -8,7 +8,7 @@ use rebound_sim::results::{CheckId, RunReport};
 use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
 use crate::render::text::format::{Figures, count, judged_checks};
 
-pub fn add(ci_report: &mut CiReport, run: &verify::Case, report: &RunReport) {
+pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) {
     let verdict = report.verdict.name();
     ci_report.heading = format!(
         "{} under {}, with real clients: {verdict}",

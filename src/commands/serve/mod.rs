@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::{Args, value_parser};
 use rebound_batch::files;
-use rebound_serve::{End, Options, Served, Server, Setting, WireReport};
+use rebound_serve::{EndReason, LiveServer, Options, ServeOutcome, SessionConfig, WireReport};
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::NoTrace;
 use schemars::JsonSchema;
@@ -133,7 +133,10 @@ fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
 }
 
 /// Returns the finished session, and the client program's failure if it had one.
-fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Failure>), Failure> {
+fn serve(
+    arguments: &Arguments,
+    out: &mut Output,
+) -> Result<(ServeOutcome, Option<Failure>), Failure> {
     let is_stopped = stop_requests()?;
     let (plan, behaviour) = load(&arguments.scenario, arguments.behaviour.name()?)?;
     if (arguments.record.as_ref()).is_some_and(|path| files::are_same(path, plan.path.as_ref())) {
@@ -142,7 +145,7 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
         ));
     }
     let group = arguments.group.as_deref();
-    let setting = Setting::new(Arc::clone(&plan), behaviour, arguments.seed, group);
+    let setting = SessionConfig::new(Arc::clone(&plan), behaviour, arguments.seed, group);
     let options = Options {
         port: arguments.port,
         pace: arguments.pace,
@@ -150,7 +153,7 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
         stays: !arguments.program.is_empty(),
     };
     let failed = |error: std::io::Error| Failure::usage(error.to_string());
-    let server = Server::bind(setting.map_err(Failure::usage)?, options).map_err(failed)?;
+    let server = LiveServer::bind(setting.map_err(Failure::usage)?, options).map_err(failed)?;
     let (addresses, is_narrating) = (server.addresses(), !out.quiet() && !out.json_wanted());
     if arguments.program.is_empty() && out.json_wanted() {
         out.json_line(&addresses)?;
@@ -163,10 +166,10 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
     let mut status = None;
     let mut poll_end = || {
         if is_stopped() {
-            return Some(End::Stopped);
+            return Some(EndReason::Stopped);
         }
         status = program.as_mut()?.status();
-        status.map(|_| End::Left)
+        status.map(|_| EndReason::Left)
     };
     let (width, printing) = (plan.names().width().max(10), RefCell::new((out, Ok(()))));
     let print_line = |line| {
@@ -195,7 +198,7 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
 /// Saves the session, replays it as an ordinary run and prints the result.
 fn report_session(
     arguments: &Arguments,
-    served: Served,
+    served: ServeOutcome,
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {

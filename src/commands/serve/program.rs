@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 use std::process::{Child, ExitStatus};
 
-use rebound_conform::live::become_server;
-use rebound_serve::{Addresses, Listener};
+use rebound_conform::live::trampoline;
+use rebound_serve::{Addresses, ListenAddress};
 use rebound_sim::scenario::{MONITORED, Plan};
 
 use crate::exit::Failure;
@@ -33,13 +33,13 @@ impl Program {
         if !name.is_file() && !std::env::split_paths(&folders).any(|it| it.join(name).is_file()) {
             return Err(failed(io::Error::other("there is no such program")));
         }
-        let join_addresses = |listeners: &[Listener]| {
+        let join_addresses = |listeners: &[ListenAddress]| {
             let each = listeners
                 .iter()
                 .map(|listener| listener.address.to_string());
             each.collect::<Vec<_>>().join(",")
         };
-        let mut command = become_server::command(name, arguments).map_err(failed)?;
+        let mut command = trampoline::command(name, arguments).map_err(failed)?;
         command
             .env("REBOUND_MODE", addresses.mode)
             .env("REBOUND_HOST", addresses.start.ip().to_string())

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rebound_batch::across::{Followed, Sightings};
+use rebound_batch::baseline::{ReportFindings, TrackedFinding};
 use rebound_batch::stored::StoredSweep;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
 use rebound_sim::results::{SweepReport, Verdict};
@@ -29,7 +29,7 @@ pub struct FinishedSweep<'a> {
     /// This process's statistics. `None` for a merged sweep.
     pub progress: Option<&'a SweepProgress>,
     /// The status of each finding relative to the `--since` reports.
-    pub followed: Vec<Followed>,
+    pub followed: Vec<TrackedFinding>,
     /// True if the JSON report includes wall-clock figures.
     pub timing: bool,
 }
@@ -40,7 +40,7 @@ impl<'a> FinishedSweep<'a> {
         options: &'a SweepOptions,
         report: &'a SweepReport,
         progress: Option<&'a SweepProgress>,
-        earlier: &[Sightings],
+        earlier: &[ReportFindings],
     ) -> FinishedSweep<'a> {
         FinishedSweep {
             plan: Some(&options.plan),
@@ -55,7 +55,7 @@ impl<'a> FinishedSweep<'a> {
     }
 
     /// Wraps a sweep that was merged from checkpoints.
-    pub fn stored(sweep: &'a StoredSweep, earlier: &[Sightings]) -> FinishedSweep<'a> {
+    pub fn stored(sweep: &'a StoredSweep, earlier: &[ReportFindings]) -> FinishedSweep<'a> {
         FinishedSweep {
             plan: sweep.plan.as_ref(),
             behaviour: sweep.behaviour,

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time;
 
 use clap::Args;
-use rebound_batch::swarm::{CoverageReport, Find, Guide, SwarmReport, Way};
+use rebound_batch::swarm::{CoverageReport, Guide, SwarmFinding, SwarmReport, TriggerSet};
 use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
 use rebound_sim::scenario::shell_path;
 
@@ -81,7 +81,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(finished.exit(&arguments.since))
 }
 
-fn save_finds(finds: &[Find], folder: &Path) -> Result<(), Failure> {
+fn save_finds(finds: &[SwarmFinding], folder: &Path) -> Result<(), Failure> {
     for find in finds {
         files::prepare_folder(&folder.join(find.folder()))?;
         for way in &find.ways {
@@ -160,7 +160,7 @@ fn coverage(report: &CoverageReport) -> String {
 }
 
 /// Lists the findings, and the commands that reproduce them.
-fn finds(finds: &[Find], arguments: &Arguments, finished: &FinishedSweep<'_>) -> String {
+fn finds(finds: &[SwarmFinding], arguments: &Arguments, finished: &FinishedSweep<'_>) -> String {
     if finds.is_empty() {
         return String::new();
     }
@@ -200,9 +200,13 @@ fn finds(finds: &[Find], arguments: &Arguments, finished: &FinishedSweep<'_>) ->
 }
 
 /// Lists a finding's triggers: every injection that suffices alone, and a few combinations.
-fn describe_triggers(ways: &[Way]) -> String {
+fn describe_triggers(ways: &[TriggerSet]) -> String {
     let single = ways.iter().filter(|way| way.needs.len() <= 1).count();
-    let shown: Vec<String> = ways.iter().take(single.max(3)).map(Way::name).collect();
+    let shown: Vec<String> = ways
+        .iter()
+        .take(single.max(3))
+        .map(TriggerSet::name)
+        .collect();
     let more = match ways.len() - shown.len() {
         0 => String::new(),
         more => format!(" ({})", count(more as u64, "more way")),

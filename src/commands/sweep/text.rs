@@ -3,7 +3,7 @@
 use std::iter::once;
 use std::sync::Arc;
 
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
 use rebound_sim::results::{ChainLengths, CheckId, Finding, MODEL, SeedList, SweepReport, Verdict};
@@ -110,7 +110,7 @@ fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
 /// Repeats the seed that the text points to, since a sweep keeps no explanations.
 fn main_finding(finished: &FinishedSweep<'_>) -> Option<Finding> {
     let seed = featured_seed(finished.report)?;
-    let case = Case {
+    let case = RunSpec {
         plan: Arc::clone(current_plan(finished)?),
         behaviour: finished.behaviour,
         seed,

@@ -2,7 +2,7 @@
 //!
 //! The runner reads them from both standard streams.
 
-use rebound_sim::scenario::plain;
+use rebound_sim::scenario::escape;
 
 use super::report::{CiCase, CiReport};
 use super::rule::{CiRule, Severity};
@@ -17,7 +17,7 @@ pub fn lines(ci_report: &CiReport) -> String {
     let resolved = ci_report.resolved().take(MAX_PER_LEVEL);
     let resolved = resolved.map(|case| {
         let shown = escape_message(&case.detail_lines().join("\n"));
-        let title = escape_property(&plain(&case.context()));
+        let title = escape_property(&escape(&case.context()));
         format!("::notice title={title}::{shown}\n")
     });
     problems.into_iter().chain(resolved).collect()
@@ -53,7 +53,7 @@ fn annotation(kind: &str, rule: CiRule, case: &CiCase) -> String {
     if let Some((line, column)) = case.place.position {
         properties.push_str(&format!(",line={line},col={column}"));
     }
-    let title = escape_property(&plain(&format!("{}: {}", rule.id(), case.context())));
+    let title = escape_property(&escape(&format!("{}: {}", rule.id(), case.context())));
     let mut message = vec![case.message()];
     message.extend(case.detail_lines());
     format!(

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rebound_batch::Error;
-use rebound_batch::check::Location;
-use rebound_batch::verify::Case;
+use rebound_batch::check::FileLocation;
+use rebound_batch::verify::RunSpec;
 use rebound_sim::results::{CheckId, Finding};
-use rebound_sim::scenario::{Plan, plain, replay_command};
-use rebound_sim::sentinel::Note as SentinelNote;
+use rebound_sim::scenario::{Plan, escape, replay_command};
+use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::trace::{Event, FaultKind, NoTrace, Record};
-use rebound_sim::valkey::{Behaviour, ClusterEvent, Note as NodeNote};
+use rebound_sim::valkey::{Behaviour, ClusterEvent, ServerEvent as NodeNote};
 use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
 use super::json_path;
@@ -74,7 +74,7 @@ impl Reproducer {
     /// # Errors
     /// If the model panics.
     pub fn explain(&self) -> Result<Option<Explanation>, Error> {
-        let case = Case {
+        let case = RunSpec {
             plan: Arc::clone(&self.plan),
             behaviour: self.behaviour,
             seed: self.seed,
@@ -166,7 +166,7 @@ impl StepPicker<'_> {
     fn into_explanation(mut self) -> Explanation {
         let json = std::fs::read_to_string(&self.plan.path).ok();
         let place = |path: &str| {
-            let location = Location::inside(Path::new(&self.plan.path), json.as_deref(), path);
+            let location = FileLocation::inside(Path::new(&self.plan.path), json.as_deref(), path);
             SourceLocation::from(&location)
         };
         let origin = self.origin().map(place);
@@ -204,8 +204,8 @@ impl PickedStep {
         let line = &self.line;
         ExplanationStep {
             at_ns: line.at_ns,
-            who: plain(&line.who),
-            words: plain(&match self.alike {
+            who: escape(&line.who),
+            words: escape(&match self.alike {
                 0 => line.words.clone(),
                 more => format!("{}; {} more like it", line.words, grouped(more)),
             }),
@@ -285,16 +285,16 @@ fn is_state_change(event: &Event) -> bool {
                             | ClusterEvent::SlotMigration { .. }
                     )
             )
-    ) || matches!(event, Event::Sentinel { what, .. } if what.is_of_process() || matches!(
+    ) || matches!(event, Event::Sentinel { what, .. } if what.is_process_event() || matches!(
         what,
-        SentinelNote::ObjectivelyDown
-            | SentinelNote::TryFailover
-            | SentinelNote::Selected
-            | SentinelNote::NoGoodReplica
-            | SentinelNote::NotElected
-            | SentinelNote::PrimaryTimeout
-            | SentinelNote::ReplicaTimeout
-            | SentinelNote::SwitchPrimary
+        SentinelEvent::ObjectivelyDown
+            | SentinelEvent::TryFailover
+            | SentinelEvent::Selected
+            | SentinelEvent::NoGoodReplica
+            | SentinelEvent::NotElected
+            | SentinelEvent::PrimaryTimeout
+            | SentinelEvent::ReplicaTimeout
+            | SentinelEvent::SwitchPrimary
     ))
 }
 
@@ -306,7 +306,7 @@ fn title(finding: &Finding) -> String {
 impl Explanation {
     /// Returns the title and the explanation on one line.
     pub fn headline(&self) -> String {
-        plain(&format!("{}: {}", self.title, self.why))
+        escape(&format!("{}: {}", self.title, self.why))
     }
 
     /// Returns one aligned line for each step.

@@ -2,17 +2,17 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{Action, HostRole, Occasion, PathFault, Plan};
+use rebound_sim::scenario::{Action, HostRole, PathFault, Plan, StepTiming};
 use rebound_sim::trace::{Event, FaultKind, Record};
-use rebound_sim::valkey::{NodeId, Note};
+use rebound_sim::valkey::{NodeId, ServerEvent};
 
 /// Returns the path of the fault or operator step behind `record`, such as `timeline[2]`. Returns
 /// `None` if there is none or it is ambiguous.
 pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
     let timeline = plan.timeline.iter().enumerate().map(|(place, item)| {
         let at = match item.occasion {
-            Occasion::At(at) => Some(at + item.after),
-            Occasion::When { .. } => None,
+            StepTiming::At(at) => Some(at + item.after),
+            StepTiming::When { .. } => None,
         };
         (format!("timeline[{place}]"), &item.action, at)
     });
@@ -41,7 +41,7 @@ fn can_cause(action: &Action, event: &Event) -> bool {
         Event::Fault { of, from, .. } => fault(action).is_some_and(|(kind, node)| {
             kind == of && node.is_none_or(|node| HostId(u32::from(node.0)) == from)
         }),
-        Event::Node(node, Note::Operator { command, .. }) => {
+        Event::Node(node, ServerEvent::Operator { command, .. }) => {
             let mut commands = action.commands().iter();
             matches!(action, Action::Operator(to, _) if *to == node)
                 && commands.any(|sent| sent.kind() == command)

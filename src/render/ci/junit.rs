@@ -1,7 +1,7 @@
 //! JUnit XML, with a test suite for each scenario and a test case for each [`CiCase`].
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use rebound_sim::scenario::plain;
+use rebound_sim::scenario::escape;
 
 use super::report::{CaseStatus, CiCase, CiReport};
 use crate::exit::Failure;
@@ -26,8 +26,8 @@ fn suites(ci_report: &CiReport) -> Vec<TestSuite> {
     for case in &ci_report.cases {
         let index = suites.iter().position(|(name, _)| *name == case.scenario);
         let index = index.unwrap_or_else(|| {
-            let mut suite = TestSuite::new(plain(&case.scenario));
-            let file = plain(&case.scenario);
+            let mut suite = TestSuite::new(escape(&case.scenario));
+            let file = escape(&case.scenario);
             suite.extra.insert("file".into(), file.into());
             suites.push((&case.scenario, suite));
             suites.len() - 1
@@ -43,15 +43,15 @@ fn class_name(scenario: &str) -> String {
     let stem = scenario.strip_suffix(".json").unwrap_or(scenario);
     // A scenario outside the repository has an absolute path.
     let stem = stem.trim_start_matches('/');
-    plain(&stem.replace('.', "-").replace('/', ".")).to_string()
+    escape(&stem.replace('.', "-").replace('/', ".")).to_string()
 }
 
 fn test_case(case: &CiCase) -> TestCase {
-    let mut test = TestCase::new(plain(&case.name()), status(case));
+    let mut test = TestCase::new(escape(&case.name()), status(case));
     test.set_classname(class_name(&case.scenario));
     if is_gitlab() {
         test.extra
-            .insert("file".into(), plain(&case.place.file).into());
+            .insert("file".into(), escape(&case.place.file).into());
     }
     if case.status == CaseStatus::Passed && !case.details.is_empty() {
         test.set_system_out(case.detail_lines().join("\n"));

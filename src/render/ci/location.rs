@@ -2,8 +2,8 @@
 
 use std::path::{Component, Path};
 
-use rebound_batch::check::Location;
-use rebound_sim::scenario::{ScenarioError, plain};
+use rebound_batch::check::FileLocation;
+use rebound_sim::scenario::{ScenarioError, escape};
 
 /// A file, with an optional position in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl SourceLocation {
 
     /// Formats the location as `file:line`.
     pub fn file_and_line(&self) -> String {
-        let file = plain(&self.file);
+        let file = escape(&self.file);
         match self.position {
             Some((line, _)) => format!("{file}:{line}"),
             None => file,
@@ -41,8 +41,8 @@ impl SourceLocation {
     }
 }
 
-impl From<&Location> for SourceLocation {
-    fn from(location: &Location) -> SourceLocation {
+impl From<&FileLocation> for SourceLocation {
+    fn from(location: &FileLocation) -> SourceLocation {
         SourceLocation {
             position: location.position,
             ..SourceLocation::of(&location.file)

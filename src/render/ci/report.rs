@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use rebound_batch::across::Course;
+use rebound_batch::baseline::FindingStatus;
 use rebound_sim::results::{CheckId, Verdict};
-use rebound_sim::scenario::plain;
+use rebound_sim::scenario::escape;
 
 use super::explanation::{Explanation, Reproducer};
 use super::location::SourceLocation;
@@ -57,7 +57,7 @@ impl CiReport {
     /// Returns the passing cases that had a finding in an earlier report.
     pub fn resolved(&self) -> impl Iterator<Item = &CiCase> {
         let cases = self.cases.iter();
-        cases.filter(|case| case.course == Some(Course::Resolved) && case.rule().is_none())
+        cases.filter(|case| case.course == Some(FindingStatus::Resolved) && case.rule().is_none())
     }
 
     /// Repeats the runs of the first problems to explain them. A case without a line number gets
@@ -123,7 +123,7 @@ pub struct CiCase {
     /// The actual result, or the error of a broken case.
     pub found: String,
     /// The finding's status relative to the `--since` reports.
-    pub course: Option<Course>,
+    pub course: Option<FindingStatus>,
     /// Labelled details of the result.
     pub details: Vec<(&'static str, String)>,
     /// The run that shows the problem.
@@ -273,7 +273,7 @@ impl CiCase {
 
     /// Returns the scenario, behaviour and seeds on one line.
     pub fn context(&self) -> String {
-        let mut text = plain(&self.scenario);
+        let mut text = escape(&self.scenario);
         if let Some(behaviour) = &self.behaviour {
             text.push_str(&format!(" under {behaviour}"));
         }
@@ -293,11 +293,11 @@ impl CiCase {
     }
 
     pub fn expected_and_found(&self) -> String {
-        let found = plain(&self.found);
+        let found = escape(&self.found);
         if self.expected.is_empty() {
             found
         } else {
-            format!("expected {}; found {found}", plain(&self.expected))
+            format!("expected {}; found {found}", escape(&self.expected))
         }
     }
 
@@ -305,11 +305,11 @@ impl CiCase {
     pub fn detail_lines(&self) -> Vec<String> {
         let expected_and_found = self.explanation.as_ref().map(|_| self.expected_and_found());
         let details = self.details.iter();
-        let details = details.map(|(name, value)| format!("{name}: {}", plain(value)));
+        let details = details.map(|(name, value)| format!("{name}: {}", escape(value)));
         let replay = self
             .reproducer
             .iter()
-            .map(|reproducer| plain(&reproducer.replay()));
+            .map(|reproducer| escape(&reproducer.replay()));
         expected_and_found
             .into_iter()
             .chain(details)
@@ -331,7 +331,7 @@ impl CiCase {
                 .map(|reproducer| ("replay", reproducer.replay())),
         );
         let rows = rows.iter();
-        let rows = rows.map(|(name, value)| format!("{name:<8}  {}", plain(value)));
+        let rows = rows.map(|(name, value)| format!("{name:<8}  {}", escape(value)));
         let mut lines: Vec<String> = rows.collect();
         if let (Some(explanation), Some(reproducer)) = (&self.explanation, &self.reproducer) {
             lines.splice(..0, [explanation.headline(), String::new()]);

@@ -1,8 +1,8 @@
 //! The subset of SARIF 2.1.0 that Rebound writes: results with their rules and locations.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use rebound_batch::across::Course;
-use rebound_sim::scenario::plain;
+use rebound_batch::baseline::FindingStatus;
+use rebound_sim::scenario::escape;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
@@ -147,7 +147,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
                 },
             },
             automation_details: Automation {
-                id: format!("{}/", plain(&ci_report.series)),
+                id: format!("{}/", escape(&ci_report.series)),
             },
             invocations: [Invocation {
                 execution_successful: !ci_report.cases.iter().any(broken),
@@ -222,8 +222,8 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
             "rebound/v1": fingerprint,
         }),
         baseline_state: case.course.map(|course| match course {
-            Course::New | Course::Regressed => "new",
-            Course::Ongoing | Course::Resolved => "unchanged",
+            FindingStatus::New | FindingStatus::Regressed => "new",
+            FindingStatus::Ongoing | FindingStatus::Resolved => "unchanged",
         }),
         properties,
     }

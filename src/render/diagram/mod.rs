@@ -6,10 +6,10 @@ mod svg;
 mod text;
 
 use rebound_net::HostId;
-use rebound_sim::client::{ClientId, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::valkey::{GateVerdict, Note as NodeNote};
+use rebound_sim::valkey::{GateVerdict, ServerEvent as NodeNote};
 use rebound_view::StoryFilter;
 use rebound_view::diagram::{Diagram, DiagramBuilder};
 
@@ -17,7 +17,7 @@ use crate::exit::Failure;
 use crate::output::Output;
 use crate::output::OutputFormat;
 use crate::render::text::format::count;
-use rebound_batch::verify::{Case, mismatch};
+use rebound_batch::verify::{RunSpec, mismatch};
 
 /// Options for rendering a diagram.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ const DEFAULT_SVG_ROWS: usize = 1_000;
 /// # Errors
 /// Fails if the two runs differ, or if the diagram does not fit its width.
 pub fn print(
-    case: &Case,
+    case: &RunSpec,
     filter: StoryFilter,
     first: &RunReport,
     options: DiagramOptions,
@@ -77,7 +77,7 @@ pub fn print(
 /// # Errors
 /// Fails if the model panics.
 pub fn story_svg(
-    case: &Case,
+    case: &RunSpec,
     client: Option<ClientId>,
     report: &RunReport,
     rows: usize,
@@ -121,7 +121,7 @@ pub struct AffectedClient {
 
 impl AffectedClient {
     /// Returns the first client that was redirected, or else the first that was postponed.
-    pub fn client(&self, case: &Case) -> Option<ClientId> {
+    pub fn client(&self, case: &RunSpec) -> Option<ClientId> {
         let held = self.held.and_then(|host| case.plan.client_at(host));
         self.redirected.or(held)
     }

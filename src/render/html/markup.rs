@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Write};
 
-use rebound_sim::scenario::is_unseen;
+use rebound_sim::scenario::is_unprintable;
 
 use crate::output::sanitize;
 
@@ -118,7 +118,7 @@ impl ToMarkup for str {
                 '<' => f.write_str("&lt;")?,
                 '>' => f.write_str("&gt;")?,
                 '"' => f.write_str("&quot;")?,
-                char if is_unseen(char) => write!(f, "{}", char.escape_debug())?,
+                char if is_unprintable(char) => write!(f, "{}", char.escape_debug())?,
                 char => f.write_char(char)?,
             }
         }

@@ -1,12 +1,12 @@
 //! The page section that compares findings with earlier reports.
 
-use rebound_batch::across::Followed;
+use rebound_batch::baseline::TrackedFinding;
 
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::baseline;
 
 /// Renders the section, which is empty if there is no earlier report.
-pub fn section(followed: &[Followed]) -> Markup {
+pub fn section(followed: &[TrackedFinding]) -> Markup {
     if followed.is_empty() {
         return Markup::default();
     }

@@ -11,9 +11,9 @@ pub mod metadata;
 pub mod run;
 mod sweep;
 
-use rebound_batch::across::Followed;
-use rebound_batch::verify::Case;
-use rebound_view::Window;
+use rebound_batch::baseline::TrackedFinding;
+use rebound_batch::verify::RunSpec;
+use rebound_view::TimeWindow;
 
 use crate::exit::Failure;
 use crate::render::html;
@@ -25,8 +25,8 @@ use metadata::PageMetadata;
 ///
 /// # Errors
 /// If the model panics.
-pub fn of_run(case: &Case) -> Result<Document, Failure> {
-    let whole = Window {
+pub fn of_run(case: &RunSpec) -> Result<Document, Failure> {
+    let whole = TimeWindow {
         from: 0,
         until: None,
     };
@@ -35,7 +35,7 @@ pub fn of_run(case: &Case) -> Result<Document, Failure> {
 
 /// Renders `document` as HTML. `followed` has the status of its findings relative to earlier
 /// reports.
-pub fn page(document: &Document, followed: &[Followed]) -> String {
+pub fn page(document: &Document, followed: &[TrackedFinding]) -> String {
     let page = match document {
         Document::Run(report) => run::page(report, followed),
         Document::SideBySide(runs) => run::side_by_side_page(runs),

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    Bounces, ChainHop, CheckId, CheckTotals, Clients, Commands, Finding, Hops, MODEL, Resyncs,
-    RunReport, SweepReport, Verdict, Writes,
+    Bounces, ChainHop, CheckId, CheckTotals, ClientCounts, CommandCounts, Finding, Hops, MODEL,
+    Resyncs, RunReport, SweepReport, Verdict, WriteCounts,
 };
-use rebound_sim::scenario::{cut, plain, shell_word};
+use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
 use textwrap::core::display_width;
 
@@ -165,9 +165,9 @@ pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
 
 /// The figures that a run and a sweep have in common.
 pub struct Figures<'a> {
-    clients: &'a Clients,
-    commands: &'a Commands,
-    writes: &'a Writes,
+    clients: &'a ClientCounts,
+    commands: &'a CommandCounts,
+    writes: &'a WriteCounts,
     hops: &'a Hops,
     bounces: &'a Bounces,
     errors: &'a BTreeMap<String, u64>,
@@ -274,7 +274,7 @@ pub fn histogram(hops: &Hops) -> String {
 }
 
 /// Formats a share such as `1 of 35 bounced (2.9%)`.
-pub fn bounced_clients(clients: &Clients) -> String {
+pub fn bounced_clients(clients: &ClientCounts) -> String {
     format!(
         "{} of {} bounced ({})",
         grouped(clients.flagged),
@@ -284,7 +284,7 @@ pub fn bounced_clients(clients: &Clients) -> String {
 }
 
 /// Formats the number of commands with each outcome.
-pub fn commands(commands: &Commands) -> String {
+pub fn commands(commands: &CommandCounts) -> String {
     format!(
         "{} issued, {} served, {} failed, {} unfinished",
         grouped(commands.issued),
@@ -295,7 +295,7 @@ pub fn commands(commands: &Commands) -> String {
 }
 
 /// Formats the numbers of lost and duplicated writes.
-pub fn writes(writes: &Writes) -> String {
+pub fn writes(writes: &WriteCounts) -> String {
     format!(
         "{} lost, {} executed twice",
         grouped(writes.lost),
@@ -475,7 +475,7 @@ pub fn model_notice(model: &str) -> Option<String> {
         format!(
             "is from model version {}, and this Rebound has version {MODEL}: its seeds may give \
              different runs now",
-            plain(&cut(model, 20))
+            escape(&truncate(model, 20))
         )
     })
 }

@@ -1,11 +1,11 @@
 //! Breakpoints: parsing, and the search for the next record that hits one.
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::client::{ClientId, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Names, no_such};
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Gate, GateVerdict, NodeId, Note as NodeNote};
+use rebound_sim::valkey::{Gate, GateVerdict, NodeId, ServerEvent as NodeNote};
 
 use super::cursor::{CursorPosition, SeekDirection};
 use super::recording::Recording;

@@ -18,7 +18,7 @@ mod tests;
 mod text;
 mod view;
 
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_sim::client::ClientId;
 use rebound_view::StoryLine;
 use signal_hook::consts::SIGINT;
@@ -34,7 +34,7 @@ use text::Palette;
 
 /// Opens the viewer on the run of `case`, following `chosen`, until the user quits.
 pub fn open(
-    case: &Case,
+    case: &RunSpec,
     chosen: Option<ClientId>,
     window: RecordingWindow,
     marks: Vec<StoryLine>,

@@ -4,7 +4,7 @@
 
 use ratatui::text::Line;
 use rebound_engine::{Duration, Time};
-use rebound_sim::client::Note as ClientNote;
+use rebound_sim::client::ClientEvent as ClientNote;
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{FailoverState, NodeId};
 use rebound_view::{ChangedHost, RunState};

@@ -4,19 +4,19 @@
 //! as a step forward.
 
 use rebound_engine::Time;
-use rebound_net::Note as NetNote;
-use rebound_sim::client::{ClientId, Note as ClientNote};
+use rebound_net::TcpEvent as NetNote;
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
 use rebound_sim::results::{Finding, RunReport};
 use rebound_sim::scenario::Names;
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::valkey::{Note as NodeNote, Role};
+use rebound_sim::valkey::{Role, ServerEvent as NodeNote};
 use rebound_view::{RunState, Story, StoryFilter, StoryLine};
 
 use super::cursor::{CursorPosition, SeekDirection};
 use super::findings::LocatedFinding;
 use super::overview::{Overview, TimeSpan};
 use crate::exit::Failure;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 
 /// Records between two checkpoints, per hundred clients. More clients make a checkpoint larger.
 const CHECKPOINT_INTERVAL: usize = 1_024;
@@ -61,7 +61,7 @@ impl<'a> Recording<'a> {
     ///
     /// # Errors
     /// Fails if the model panics.
-    pub fn new(case: &'a Case, window: RecordingWindow) -> Result<Recording<'a>, Failure> {
+    pub fn new(case: &'a RunSpec, window: RecordingWindow) -> Result<Recording<'a>, Failure> {
         Recording::with_limit(case, window, MAX_RECORDS)
     }
 
@@ -70,7 +70,7 @@ impl<'a> Recording<'a> {
     /// # Errors
     /// Fails if the model panics.
     pub fn with_limit(
-        case: &'a Case,
+        case: &'a RunSpec,
         window: RecordingWindow,
         limit: usize,
     ) -> Result<Recording<'a>, Failure> {
@@ -177,7 +177,7 @@ impl<'a> Recording<'a> {
     pub fn first_action(&self) -> Option<CursorPosition> {
         let acts = |record: &Record| match record.event {
             Event::Node(_, NodeNote::Operator { .. }) => true,
-            Event::Sentinel { what, .. } => !what.is_of_process(),
+            Event::Sentinel { what, .. } => !what.is_process_event(),
             Event::Node(..) | Event::Net(_) | Event::Client(..) | Event::Fault { .. } => false,
         };
         let first = self.records().iter().position(acts);

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use rebound_engine::{Decided, Time};
+use rebound_engine::{RecordedChoice, Time};
 
 use super::report::{CurvePoint, differ_significantly};
 use super::variations::{Variation, VariationRunner};
@@ -34,14 +34,14 @@ pub(super) struct Jump<'d> {
     pub until: Time,
     pub before: u64,
     pub after: u64,
-    pub choices: Vec<&'d Decided>,
+    pub choices: Vec<&'d RecordedChoice>,
 }
 
 impl Curve {
     /// Samples the curve of a run that has `events` events and its finding at `found_at`.
     pub fn sample(
         variations: &VariationRunner,
-        decided: &[Decided],
+        decided: &[RecordedChoice],
         found_at: Time,
         events: u64,
     ) -> Result<Curve, Error> {
@@ -106,7 +106,7 @@ impl Curve {
     }
 
     /// Returns the jumps in order of time, each with the random choices made during it.
-    pub fn decisive_jumps<'d>(&self, decided: &'d [Decided]) -> Vec<Jump<'d>> {
+    pub fn decisive_jumps<'d>(&self, decided: &'d [RecordedChoice]) -> Vec<Jump<'d>> {
         let between = |from: Time, until: Time| {
             let choices = decided.iter();
             choices.filter(move |choice| choice.at >= from && choice.at < until)
@@ -126,7 +126,7 @@ impl Curve {
         // run starts. Those about faults are the likeliest causes, so they go first.
         let begins = (self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures))
             .then(|| {
-                let mut choices: Vec<&Decided> = between(Time::ZERO, Time(1)).collect();
+                let mut choices: Vec<&RecordedChoice> = between(Time::ZERO, Time(1)).collect();
                 choices.sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
                 Jump {
                     from: Time::ZERO,

@@ -12,10 +12,10 @@ mod variations;
 
 use std::sync::Arc;
 
-use rebound_engine::{Answer, ChoiceName, Decided, Schedule, Time};
-use rebound_sim::results::{CheckId, RunReport, Same};
+use rebound_engine::{ChoiceName, ChoiceValue, RecordedChoice, Schedule, Time};
+use rebound_sim::results::{CheckId, FindingSignature, RunReport};
 use rebound_sim::trace::NoTrace;
-use rebound_view::{StoryLine, choice_in_words};
+use rebound_view::{StoryLine, describe_choice};
 
 pub use report::{
     CauseReport, ChoiceAblation, CurvePoint, DecisiveInterval, StepAblation, differ_significantly,
@@ -43,7 +43,7 @@ pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<C
     let given = case.given_choices().cloned();
     let (report, decided) = run_recorded(case, given.as_ref())?;
     let finding = select_finding(&report, check)?;
-    let wanted = Same::of(finding);
+    let wanted = FindingSignature::of(finding);
     let found_at = Time::ZERO + rebound_engine::Duration::nanos(finding.at_ns);
     let variations = VariationRunner {
         plan: Arc::clone(&case.plan),
@@ -101,7 +101,7 @@ fn analyse_jump(
 /// Resets each of `choices` to its default, one at a time.
 fn ablate_choices<'d>(
     variations: &VariationRunner,
-    choices: impl Iterator<Item = &'d Decided> + Clone,
+    choices: impl Iterator<Item = &'d RecordedChoice> + Clone,
 ) -> Result<Vec<ChoiceAblation>, Error> {
     let calm = choices
         .clone()
@@ -114,7 +114,7 @@ fn ablate_choices<'d>(
         .map(|(choice, survives)| ChoiceAblation {
             choice: choice.name.to_string(),
             answer: choice.answer,
-            words: choice_in_words(&choice.name, choice.answer),
+            words: describe_choice(&choice.name, choice.answer),
             survives,
         });
     Ok(tried.collect())
@@ -123,7 +123,7 @@ fn ablate_choices<'d>(
 /// Removes each timeline step and each randomly scheduled fault, one at a time.
 fn ablate_steps(
     variations: &VariationRunner,
-    decided: &[Decided],
+    decided: &[RecordedChoice],
 ) -> Result<Vec<StepAblation>, Error> {
     let written = variations.plan.written["timeline"].as_array();
     let written = written.into_iter().flatten().map(describe_step);
@@ -134,7 +134,7 @@ fn ablate_steps(
         .iter()
         .filter(|choice| choice.name.what == "happens");
     let drawn = drawn.map(|choice| {
-        let words = choice_in_words(&choice.name, choice.answer);
+        let words = describe_choice(&choice.name, choice.answer);
         (words, Variation::ResetChoice(choice.clone()))
     });
     let (words, left_out): (Vec<String>, Vec<Variation>) = steps.chain(drawn).unzip();
@@ -149,11 +149,11 @@ fn ablate_steps(
 fn run_recorded(
     case: &RunSpec,
     given: Option<&Schedule>,
-) -> Result<(RunReport, Vec<Decided>), Error> {
+) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
     let Some(given) = given else {
         return case.decided(&mut NoTrace);
     };
-    let decided = |(name, answer): (&ChoiceName, &Answer)| Decided {
+    let decided = |(name, answer): (&ChoiceName, &ChoiceValue)| RecordedChoice {
         at: Time::ZERO,
         name: name.clone(),
         answer: *answer,

@@ -1,7 +1,7 @@
 //! The report of a root-cause analysis.
 
-use rebound_engine::Answer;
-use rebound_sim::results::Same;
+use rebound_engine::ChoiceValue;
+use rebound_sim::results::FindingSignature;
 use rebound_view::{StoryKind, StoryLine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ pub struct CauseReport {
     /// The seed, as a decimal string.
     pub seed: String,
     /// The signature of the finding.
-    pub same: Same,
+    pub same: FindingSignature,
     /// The time of the finding, in nanoseconds of virtual time.
     pub found_ns: u64,
     /// The number of random continuations tried from each instant. Zero if a schedule fixes every
@@ -72,7 +72,7 @@ pub struct ChoiceAblation {
     /// The choice's name.
     pub choice: String,
     /// The value that was chosen.
-    pub answer: Answer,
+    pub answer: ChoiceValue,
     /// A description of the choice.
     pub words: String,
     /// True if the finding remains when only this choice is reset.

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use rebound_engine::{Decided, Schedule, Time, Unnamed};
-use rebound_sim::results::{RunReport, Same};
+use rebound_engine::{Fallback, RecordedChoice, Schedule, Time};
+use rebound_sim::results::{FindingSignature, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -20,7 +20,7 @@ pub(super) enum Variation {
     /// The random continuation with this number, from this instant.
     Continuation(Time, u64),
     /// One choice is reset to its default.
-    ResetChoice(Decided),
+    ResetChoice(RecordedChoice),
     /// The timeline step with this index is removed.
     WithoutStep(usize),
 }
@@ -32,7 +32,7 @@ pub(super) struct VariationRunner {
     pub seed: u64,
     /// The schedule that replaces the seed, if there is one.
     pub given: Option<Schedule>,
-    pub wanted: Same,
+    pub wanted: FindingSignature,
     pub threads: usize,
 }
 
@@ -51,12 +51,12 @@ impl VariationRunner {
         match variation {
             Variation::Seed(seed) => runner.run(*seed, &mut NoTrace),
             Variation::Continuation(at, number) => {
-                runner.with_future(self.seed, (*at, *number), &mut NoTrace)
+                runner.run_reseeded(self.seed, (*at, *number), &mut NoTrace)
             }
             Variation::ResetChoice(choice) => match &self.given {
                 None => {
                     let calm = [(choice.name.clone(), choice.calm)].into_iter().collect();
-                    runner.follow_or(self.seed, &calm, Unnamed::Seeded, &mut NoTrace)
+                    runner.follow_or(self.seed, &calm, Fallback::Seeded, &mut NoTrace)
                 }
                 Some(given) => {
                     let mut others = given.clone();

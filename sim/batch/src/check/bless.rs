@@ -123,7 +123,7 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
 
 #[cfg(test)]
 mod tests {
-    use rebound_engine::{Answer, ChoiceName};
+    use rebound_engine::{ChoiceName, ChoiceValue};
 
     use super::*;
 
@@ -131,7 +131,9 @@ mod tests {
     fn reduction_keeps_exactly_the_choices_that_matter() {
         let name = |text: &str| text.parse::<ChoiceName>().expect("a name");
         let all = (1..=500).flat_map(|n| [format!("a think {n}"), format!("b delay {n}")]);
-        let all: Schedule = all.map(|text| (name(&text), Answer::Number(1))).collect();
+        let all: Schedule = all
+            .map(|text| (name(&text), ChoiceValue::Number(1)))
+            .collect();
         let needed = [name("b delay 17"), name("b delay 403")];
         let reduced = reduce(all, |schedule| {
             let mut needed = needed.iter();

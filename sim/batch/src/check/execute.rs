@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use crate::check::expectation::ExpectationTally;
 use rebound_engine::Schedule;
-use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, MODEL, RunReport, found_words};
+use rebound_sim::results::{
+    CheckItem, CheckKind, CheckOutcome, MODEL, RunReport, describe_outcome,
+};
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::Runner;
@@ -82,7 +84,7 @@ impl CheckTask {
         {
             expected.push_str(&format!(" in model version {model} (now {MODEL})"));
         }
-        let mut found = found_words(&run);
+        let mut found = describe_outcome(&run);
         let mut replay = self.replay(outcome, Some(seed));
         if by_schedule {
             found.push_str(", by the entry's schedule");

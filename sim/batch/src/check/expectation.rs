@@ -234,7 +234,7 @@ impl<'a> ExpectationTally<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rebound_sim::results::{Bounces, Clients, Commands, Hops, MODEL};
+    use rebound_sim::results::{Bounces, ClientCounts, CommandCounts, Hops, MODEL};
     use std::collections::BTreeMap;
 
     fn run(verdict: Verdict, max_chain: u64, checks: &[CheckId]) -> RunReport {
@@ -256,8 +256,8 @@ mod tests {
             trace_hash: String::new(),
             events: 0,
             virtual_ns: 0,
-            clients: Clients::default(),
-            commands: Commands::default(),
+            clients: ClientCounts::default(),
+            commands: CommandCounts::default(),
             hops: Hops {
                 max_chain,
                 ..Hops::default()
@@ -265,7 +265,7 @@ mod tests {
             bounces: Bounces::default(),
             errors: BTreeMap::new(),
             connections_opened: 0,
-            writes: rebound_sim::results::Writes::default(),
+            writes: rebound_sim::results::WriteCounts::default(),
             groups: Vec::new(),
             resyncs: BTreeMap::new(),
             findings: Vec::new(),

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::{cut, phrase};
+use rebound_sim::scenario::{reword_serde_error, truncate};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -215,7 +215,10 @@ impl CheckpointFile {
         }
         T::migrate(&mut fields);
         serde_json::from_value(fields.into()).map_err(|error| {
-            self.refusal(&format!("it is damaged: {}", phrase(&error.to_string())))
+            self.refusal(&format!(
+                "it is damaged: {}",
+                reword_serde_error(&error.to_string())
+            ))
         })
     }
 
@@ -236,9 +239,9 @@ impl CheckpointFile {
         Err(self.refusal(&format!(
             "it is from {}, but {} is from {}, and one result cannot mix the two; `rebound \
              report` still shows the seeds that it finished",
-            cut(&theirs.to_string(), MAX_QUOTED),
+            truncate(&theirs.to_string(), MAX_QUOTED),
             self.against,
-            cut(&ours.to_string(), MAX_QUOTED),
+            truncate(&ours.to_string(), MAX_QUOTED),
         )))
     }
 
@@ -268,7 +271,7 @@ impl CheckpointFile {
     }
 
     fn mismatch(&self, name: &str, theirs: &str, ours: &str) -> Error {
-        let theirs = cut(theirs, MAX_QUOTED);
+        let theirs = truncate(theirs, MAX_QUOTED);
         self.refusal(&format!("it is for {name} {theirs}, {ours}"))
     }
 }

@@ -5,13 +5,13 @@ use super::load::LoadTally;
 use super::postponed::Postponed;
 use super::series::SeriesTally;
 use rebound_engine::{Duration, Time};
-use rebound_net::{HostId, Note as NetNote};
-use rebound_sim::check::Freshness;
-use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_net::{HostId, TcpEvent as NetNote};
+use rebound_sim::check::StaleReadDetector;
+use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_sim::results::{CheckId, GroupTally, Resyncs, RunReport, ServiceKind, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
-use rebound_sim::valkey::{GateVerdict, NodeId, Note as NodeNote};
+use rebound_sim::valkey::{GateVerdict, NodeId, ServerEvent as NodeNote};
 use rebound_sim::world::Runner;
 use std::sync::Arc;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
@@ -171,7 +171,7 @@ pub struct MetricsSink {
     hand_overs: HandOvers,
     series: SeriesTally,
     load: LoadTally,
-    freshness: Freshness,
+    freshness: StaleReadDetector,
     stale_reads: u64,
 }
 
@@ -184,7 +184,7 @@ impl MetricsSink {
             hand_overs: HandOvers::default(),
             series: SeriesTally::default(),
             load: LoadTally::default(),
-            freshness: Freshness::new(plan),
+            freshness: StaleReadDetector::new(plan),
             stale_reads: 0,
         }
     }

@@ -36,7 +36,7 @@ pub(super) fn distinguishes(
         let mut worlds = [world(sound), broken];
         let at = divergence_time(&mut worlds, seed);
         (1..=CONTINUATIONS).all(|future| {
-            let run = |world: &mut Runner| world.with_future(seed, (at, future), &mut NoTrace);
+            let run = |world: &mut Runner| world.run_reseeded(seed, (at, future), &mut NoTrace);
             let [sound, broken] = worlds.each_mut().map(run);
             differences = &differences & &finding_differences(&sound, &broken);
             !differences.is_empty()

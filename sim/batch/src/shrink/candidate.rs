@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rebound_engine::Schedule;
-use rebound_sim::results::{CheckId, RunReport, Same};
+use rebound_sim::results::{CheckId, FindingSignature, RunReport};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::Runner;
@@ -32,7 +32,7 @@ pub(super) struct TrialResult {
 /// The condition that a candidate must meet.
 #[derive(Clone, Debug)]
 pub(super) struct ShrinkGoal {
-    pub same: Same,
+    pub same: FindingSignature,
     /// Set if the original finding depends on a step or fault. A candidate that also has the
     /// finding without any is then rejected.
     pub by_steps: bool,
@@ -112,7 +112,7 @@ impl Candidate {
     }
 
     /// Runs the candidate once and looks for the finding.
-    pub fn run_once(&self, wanted: &Same, most: SizeLimit) -> TrialResult {
+    pub fn run_once(&self, wanted: &FindingSignature, most: SizeLimit) -> TrialResult {
         let Some(mut plan) = self.plan() else {
             return TrialResult {
                 shown: None,

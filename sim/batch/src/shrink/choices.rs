@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use std::sync::Arc;
 
-use rebound_engine::{Answer, ChoiceName};
+use rebound_engine::{ChoiceName, ChoiceValue};
 
 use super::candidate::Candidate;
 use super::edits::{ChoiceSet, Edit, simpler};
@@ -42,18 +42,18 @@ pub(super) fn blocks(best: &Candidate, length: usize) -> Vec<Edit> {
 /// Replaces each choice's value with simpler ones.
 pub(super) fn answers(best: &Candidate) -> Vec<Edit> {
     let schedule = &*best.choices;
-    let simpler = |answer: &Answer| -> Vec<Answer> {
+    let simpler = |answer: &ChoiceValue| -> Vec<ChoiceValue> {
         match answer {
-            Answer::Time(time) => simpler(*time).into_iter().map(Answer::Time).collect(),
-            Answer::Number(number) => {
+            ChoiceValue::Time(time) => simpler(*time).into_iter().map(ChoiceValue::Time).collect(),
+            ChoiceValue::Number(number) => {
                 let less = [1, 2, number / 2]
                     .into_iter()
                     .filter(|less| (1..*number).contains(less));
-                less.map(Answer::Number).collect()
+                less.map(ChoiceValue::Number).collect()
             }
         }
     };
-    let with = |(name, answer): (&ChoiceName, Answer)| {
+    let with = |(name, answer): (&ChoiceName, ChoiceValue)| {
         let mut other = schedule.clone();
         other.choices.insert(name.clone(), answer);
         Edit::Choices(Arc::new(other))

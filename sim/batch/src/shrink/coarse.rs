@@ -9,8 +9,8 @@ use rebound_sim::client;
 use rebound_sim::results::Finding;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::valkey::Note;
-use rebound_sim::world::{Runner, drawn_faults};
+use rebound_sim::valkey::ServerEvent;
+use rebound_sim::world::{Runner, random_faults};
 use serde_json::{Value, json};
 
 use super::edits::{ChoiceSet, Edit, limited};
@@ -56,7 +56,7 @@ struct IssueTimeSink<'w> {
 
 impl Sink for IssueTimeSink<'_> {
     fn record(&mut self, record: &Record) {
-        if let Event::Client(client, client::Note::Issued { command, .. }) = record.event
+        if let Event::Client(client, client::ClientEvent::Issued { command, .. }) = record.event
             && self.affected.issued.is_none()
             && self
                 .affected
@@ -113,8 +113,8 @@ struct ChangeTimeSink(BTreeSet<Time>);
 
 impl Sink for ChangeTimeSink {
     fn record(&mut self, record: &Record) {
-        if let Event::Node(_, Note::Role { .. } | Note::Failover { .. }) | Event::Fault { .. } =
-            record.event
+        if let Event::Node(_, ServerEvent::Role { .. } | ServerEvent::Failover { .. })
+        | Event::Fault { .. } = record.event
         {
             self.0.insert(record.at);
         }
@@ -409,7 +409,7 @@ pub(super) fn fix_random_faults(scenario: &Value, plan: &Plan, seed: u64) -> Opt
     let mut sure = scenario.clone();
     sure.as_object_mut()?.remove("faults");
     let mut steps = list(&sure, "timeline").to_vec();
-    for (fault, drawn) in may.iter().zip(drawn_faults(plan, seed)) {
+    for (fault, drawn) in may.iter().zip(random_faults(plan, seed)) {
         if !drawn.happens {
             continue;
         }

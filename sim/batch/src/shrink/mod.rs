@@ -12,7 +12,7 @@ mod size;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rebound_sim::results::{CheckId, Finding, RunReport, Same};
+use rebound_sim::results::{CheckId, Finding, FindingSignature, RunReport};
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -71,7 +71,7 @@ pub struct ShrinkReport {
     /// The seed, as a decimal string.
     pub seed: String,
     /// The signature of the preserved finding.
-    pub same: Same,
+    pub same: FindingSignature,
     /// The size of the original run.
     pub before: RunSize,
     /// The size of the minimised run.
@@ -109,7 +109,7 @@ pub fn shrink(
     let plan = &*case.plan;
     let (report, recorded) = case.record(&mut NoTrace)?;
     let finding = select_finding(&report, options.check)?;
-    let wanted = Same::of(finding);
+    let wanted = FindingSignature::of(finding);
     let scenario = strip_scenario(case);
     let seeded = case.given_choices().is_none();
     let sure = seeded
@@ -161,7 +161,7 @@ pub fn shrink(
 fn story(
     shrunk: &Value,
     behaviour: &'static Behaviour,
-    same: &Same,
+    same: &FindingSignature,
 ) -> Result<Vec<StoryLine>, Error> {
     let plan = parse(&shrunk.to_string(), "shrunk.json")?;
     let case = RunSpec {
@@ -210,7 +210,7 @@ pub(crate) fn select_finding(
 
 /// Returns the scenario without its descriptive fields and its schedule, under the run's behaviour.
 fn strip_scenario(case: &RunSpec) -> Value {
-    let mut fields = case.plan.written_for_runs();
+    let mut fields = case.plan.runnable_fields();
     fields.remove("choices");
     fields.insert("behaviour".to_owned(), case.behaviour.name.into());
     Value::Object(fields)

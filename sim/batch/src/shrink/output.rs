@@ -1,7 +1,7 @@
 //! The scenario file of a minimised run: its description, expectation and formatting.
 
-use rebound_sim::results::Same;
-use rebound_view::choice_in_words;
+use rebound_sim::results::FindingSignature;
+use rebound_view::describe_choice;
 use serde_json::{Value, json};
 
 use super::candidate::{Candidate, list};
@@ -26,7 +26,7 @@ const ORDER: [&str; 14] = [
 ];
 
 /// Returns the scenario for `run`, the minimised form of `case`.
-pub(super) fn scenario(run: &Candidate, same: &Same, case: &RunSpec) -> Value {
+pub(super) fn scenario(run: &Candidate, same: &FindingSignature, case: &RunSpec) -> Value {
     let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
     let mut scenario = run.scenario.clone();
     // A name may have 64 characters, and the suffix takes up to 26.
@@ -50,10 +50,10 @@ pub(super) fn scenario(run: &Candidate, same: &Same, case: &RunSpec) -> Value {
     scenario
 }
 
-fn description(run: &Candidate, same: &Same) -> String {
+fn description(run: &Candidate, same: &FindingSignature) -> String {
     let steps = list(&run.scenario, "timeline").iter().map(describe_step);
     let choices = run.choices.choices.iter();
-    let choices = choices.map(|(name, answer)| choice_in_words(name, *answer));
+    let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
     let sentences: Vec<String> = steps
         .chain(choices)
         .map(|clause| sentence(&clause))

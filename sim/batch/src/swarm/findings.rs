@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use rebound_sim::results::Same;
+use rebound_sim::results::FindingSignature;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -24,7 +24,7 @@ use crate::verify::check_trace;
 #[serde(rename = "Find", deny_unknown_fields)]
 pub struct SwarmFinding {
     /// The finding's signature.
-    pub same: Same,
+    pub same: FindingSignature,
     /// The number of runs that had it.
     pub runs: u64,
     /// The first seed of the search that had it, as a decimal string.
@@ -96,7 +96,7 @@ fn needs(trial: &Trial) -> FeatureSet {
 
 /// The findings of a search so far.
 #[derive(Default)]
-pub(super) struct FindingLog(BTreeMap<Same, FindingRecord>);
+pub(super) struct FindingLog(BTreeMap<FindingSignature, FindingRecord>);
 
 struct FindingRecord {
     first_seed: u64,
@@ -132,7 +132,7 @@ impl FindingRecord {
 }
 
 /// The signatures of a run's findings, each with a minimal trial if that may be a new trigger set.
-pub(super) struct MinimisedFindings(Vec<(Same, Option<Trial>)>);
+pub(super) struct MinimisedFindings(Vec<(FindingSignature, Option<Trial>)>);
 
 impl FindingLog {
     /// Minimises the findings of a run, until `stop` is set. A run with a new kind of finding is
@@ -154,7 +154,7 @@ impl FindingLog {
         }
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(tried.trial.clone(), found.clone())];
-        let mut shows = |trial: &Trial, same: &Same| {
+        let mut shows = |trial: &Trial, same: &FindingSignature| {
             let known = smaller.iter().position(|(one, _)| one.added == trial.added);
             if known.is_none() && stop.is_set() {
                 return false;
@@ -219,7 +219,12 @@ impl FindingLog {
 }
 
 /// Adds the search's behaviour, a description and the source to a scenario.
-fn annotate(mut scenario: Value, same: &Same, seed: u64, options: &SwarmOptions) -> Value {
+fn annotate(
+    mut scenario: Value,
+    same: &FindingSignature,
+    seed: u64,
+    options: &SwarmOptions,
+) -> Value {
     let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
     scenario["description"] = json!(format!("With --seed {seed} it shows {same}."));
     scenario["source"] = json!(format!(

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rebound_generate::Draw;
 use rebound_generate::swarm::{Injector, Placement};
-use rebound_sim::results::{CheckId, RunReport, Same, SweepTally};
+use rebound_sim::results::{CheckId, FindingSignature, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -42,10 +42,10 @@ pub(crate) struct ExecutedTrial {
 }
 
 /// Returns the signatures of a run's findings, except exceeded budgets.
-pub(super) fn signatures(report: &RunReport) -> BTreeSet<Same> {
+pub(super) fn signatures(report: &RunReport) -> BTreeSet<FindingSignature> {
     let findings = report.findings.iter();
     let findings = findings.filter(|finding| finding.check != CheckId::BudgetExceeded);
-    findings.map(Same::of).collect()
+    findings.map(FindingSignature::of).collect()
 }
 
 /// The state of a fault search.
@@ -59,7 +59,7 @@ pub(crate) struct Fuzzer {
     done: usize,
     coverage: Coverage,
     corpus: Corpus,
-    found: BTreeSet<Same>,
+    found: BTreeSet<FindingSignature>,
 }
 
 impl Fuzzer {

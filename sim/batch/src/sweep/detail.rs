@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use rebound_sim::client::Note as ClientNote;
-use rebound_sim::results::{Buckets, Detail, RunBins, RunReport};
+use rebound_sim::client::ClientEvent as ClientNote;
+use rebound_sim::results::{Buckets, DetailTally, RunBins, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::world::Runner;
@@ -29,7 +29,7 @@ impl DetailSink {
     }
 
     /// Adds the run to `detail`. `report` must be that of the latest run of `runner`.
-    pub fn finish(self, seed: u64, report: &RunReport, runner: &Runner, detail: &mut Detail) {
+    pub fn finish(self, seed: u64, report: &RunReport, runner: &Runner, detail: &mut DetailTally) {
         detail.chains.merge(&self.chains);
         detail.bounces.merge(&self.bounces);
         detail.redirects.add(seed, &self.redirects);

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{MODEL, SweepOf, SweepReport, SweepTally};
+use rebound_sim::results::{MODEL, SweepIdentity, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -198,8 +198,12 @@ fn reproduce(work: &SweepWork<'_>, tally: &SweepTally, threads: usize) -> Result
 }
 
 /// Returns the identity of a sweep for its report.
-pub(crate) fn sweep_of<'a>(plan: &'a Plan, behaviour: &'a Behaviour, seeds: &Seeds) -> SweepOf<'a> {
-    SweepOf {
+pub(crate) fn sweep_of<'a>(
+    plan: &'a Plan,
+    behaviour: &'a Behaviour,
+    seeds: &Seeds,
+) -> SweepIdentity<'a> {
+    SweepIdentity {
         scenario: &plan.name,
         scenario_path: &plan.path,
         scenario_hash: format!("{:032x}", plan.hash),

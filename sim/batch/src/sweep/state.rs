@@ -1,7 +1,7 @@
 //! The checkpointed state of a sweep.
 
 use rebound_sim::real::RealServersReport;
-use rebound_sim::results::{Buckets, SweepOf, SweepReport, SweepTally};
+use rebound_sim::results::{Buckets, SweepIdentity, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
@@ -157,7 +157,7 @@ impl SavedSweep {
 
     /// Returns the report. Without `plan` it lacks `not_compared`.
     pub fn report(&self, model: &str, behaviour: &Behaviour, plan: Option<&Plan>) -> SweepReport {
-        let mut report = self.tally.report(SweepOf {
+        let mut report = self.tally.report(SweepIdentity {
             scenario: &self.scenario,
             scenario_path: plan.map_or(&self.scenario_path, |plan| &plan.path),
             scenario_hash: self.scenario_hash.clone(),

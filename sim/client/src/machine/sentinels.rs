@@ -9,7 +9,7 @@ use crate::spec::ClientSpec;
 use crate::tables::batches::{BatchState, ParkReason, WakeAction};
 use crate::tables::pool::ConnClass;
 use rebound_engine::{Duration, Time};
-use rebound_server::sentinel::{Answer, EVENTS, Note as SentinelNote, Query};
+use rebound_server::sentinel::{EVENTS, SentinelEvent, SentinelQuery, SentinelReply};
 use rebound_server::valkey::{Addr, AddressBook, Command};
 
 /// The wait before resubscribing to Sentinel events.
@@ -90,11 +90,11 @@ impl Client {
         &mut self,
         spec: &ClientSpec,
         now: Time,
-        answer: Option<Answer>,
+        answer: Option<SentinelReply>,
     ) {
         let switched = match answer {
-            Some(Answer::Event { what, .. }) => what == SentinelNote::SwitchPrimary,
-            Some(Answer::PrimaryDown { .. } | Answer::Primary { .. }) => false,
+            Some(SentinelReply::Event { what, .. }) => what == SentinelEvent::SwitchPrimary,
+            Some(SentinelReply::PrimaryDown { .. } | SentinelReply::Primary { .. }) => false,
             None => true,
         };
         let policy = spec.policy.sentinel.as_ref();
@@ -176,8 +176,8 @@ impl Client {
     pub(super) fn probe_query(spec: &ClientSpec, addr: Addr) -> Command {
         match &spec.policy.sentinel {
             Some(policy) if spec.is_sentinel(addr) => Command::Sentinel(match policy.ask {
-                SentinelQuery::Address => Query::PrimaryAddress,
-                SentinelQuery::Masters | SentinelQuery::Settled => Query::Primaries,
+                SentinelQuery::Address => SentinelQuery::PrimaryAddress,
+                SentinelQuery::Masters | SentinelQuery::Settled => SentinelQuery::Primaries,
             }),
             Some(_) | None => Command::Role,
         }
@@ -188,10 +188,10 @@ impl Client {
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
-        answer: Answer,
+        answer: SentinelReply,
     ) {
         let (
-            Answer::Primary {
+            SentinelReply::Primary {
                 node,
                 down,
                 failing_over,

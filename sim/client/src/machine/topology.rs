@@ -8,7 +8,7 @@ use crate::spec::ClientSpec;
 use crate::tables::batches::ParkReason;
 use crate::tables::pool::{ConnClass, ConnState};
 use crate::tables::slot_cache::SlotCache;
-use rebound_engine::{Calm, Time};
+use rebound_engine::{DefaultChoice, Time};
 use rebound_server::valkey::{Addr, Command, Reply};
 
 /// The progress of a refresh.
@@ -197,7 +197,7 @@ impl Client {
                 _ => {
                     let (stream, known) = (ctx.policy_stream, u64::from(known));
                     ctx.chooser
-                        .one_of(stream, "refresh-at", known, Calm::InTurn)
+                        .one_of(stream, "refresh-at", known, DefaultChoice::InTurn)
                         as u32
                 }
             };

@@ -147,7 +147,7 @@ mod tests {
 
     fn three() -> (Topologies, SlotCache) {
         let mut topologies = Topologies::default();
-        let id = topologies.keep(vec![
+        let id = topologies.intern(vec![
             range(0, 99, 0, &[3, 5]),
             range(100, 100, 1, &[]),
             range(200, 16_383, 2, &[4]),
@@ -203,7 +203,7 @@ mod tests {
         );
         // The replicas of a corrected slot are unknown, so reads go to its owner.
         assert_eq!(cache.reader(HashSlot(50), 1, &topologies), Some(Addr(3)));
-        let id = topologies.keep(vec![range(0, 16_383, 5, &[])]);
+        let id = topologies.intern(vec![range(0, 16_383, 5, &[])]);
         cache.fill(id, &topologies);
         assert_eq!(owners(&cache, &topologies), [Some(5); 4]);
     }

@@ -97,7 +97,7 @@ fn p2_ignores_redirects_on_an_abandoned_pool() {
         _ => None,
     });
     let (slot, tag) = tag.expect("sent");
-    let belief = Belief::default();
+    let belief = ReplicationStatus::default();
     rig.schedule(
         rig.now,
         None,

@@ -179,7 +179,7 @@ fn a_refreshed_map_is_right_for_every_slot() {
         policy_with(|_, cluster| cluster.moved_corrects = false),
         100,
     );
-    let swapped = rig.topologies.keep(halves(NEW, OLD));
+    let swapped = rig.topologies.intern(halves(NEW, OLD));
     let mut first = true;
     let mut servers = sharded(NEW, OLD);
     rig.run(ms(2_000), move |addr, command, now| {
@@ -376,7 +376,7 @@ fn clusterdown_triggers_a_refresh() {
 #[test]
 fn a_dead_node_s_commands_go_where_the_new_map_says() {
     let mut rig = writer(policy_with(|_, _| {}), 100);
-    let all_old = rig.topologies.keep(vec![TopologyRange {
+    let all_old = rig.topologies.intern(vec![TopologyRange {
         first: HashSlot(0),
         last: HashSlot(16_383),
         primary: OLD,
@@ -463,7 +463,7 @@ fn a_pipeline_is_split_anew_after_a_lost_connection() {
     let mut workload = busy(1, sets(), 20);
     workload.pipeline = 20;
     let mut rig = ClientRig::new(policy_with(|_, _| {}), workload);
-    let swapped = rig.topologies.keep(halves(NEW, OLD));
+    let swapped = rig.topologies.intern(halves(NEW, OLD));
     let mut hung = false;
     let mut servers = sharded(NEW, OLD);
     rig.run(ms(1_000), move |addr, command, now| {
@@ -495,7 +495,7 @@ fn reads_go_to_replicas_where_the_policy_says_so() {
     for range in &mut table {
         range.replicas = vec![NEW];
     }
-    let table = rig.topologies.keep(table);
+    let table = rig.topologies.intern(table);
     rig.run(ms(1_000), move |_, command, _| match command {
         Command::ClusterSlots => ServerResponse::Reply(Reply::Topology(table)),
         _ => served(command),

@@ -12,7 +12,7 @@ fn says(epoch: u32, to: Addr) -> ServerResponse {
     }
     ServerResponse::Reply(Reply::Redirect(Redirect {
         epoch: Some(said),
-        ..Redirect::new(RedirectKind::Redirect, to, Belief::default())
+        ..Redirect::new(RedirectKind::Redirect, to, ReplicationStatus::default())
     }))
 }
 

@@ -19,11 +19,11 @@ use std::collections::BTreeMap;
 use super::event::{ClientEvent, CommandOutcome};
 use super::*;
 use rebound_engine::{Chooser, Duration, StreamId, Time};
-use rebound_net::{Closing, ConnectFailure};
-use rebound_server::sentinel::Answer;
+use rebound_net::{CloseReason, ConnectFailure};
+use rebound_server::sentinel::SentinelReply;
 use rebound_server::valkey::{
-    Addr, AddressBook, Belief, Command, CommandKind, ErrorKind, HashSlot, NodeId, ParticularsId,
-    Redirect, RedirectKind, Reply, Role, Topologies, TopologyId, TopologyRange, WriteId,
+    Addr, AddressBook, Command, CommandKind, ErrorKind, HashSlot, InfoFieldsId, NodeId, Redirect,
+    RedirectKind, ReplicationStatus, Reply, Role, Topologies, TopologyId, TopologyRange, WriteId,
 };
 
 pub(super) const OLD: Addr = Addr(0);
@@ -62,7 +62,7 @@ pub(super) fn redirect(to: Addr) -> ServerResponse {
 }
 
 pub(super) fn redirect_by(kind: RedirectKind, to: Addr) -> ServerResponse {
-    let redirect = Redirect::new(kind, to, Belief::default());
+    let redirect = Redirect::new(kind, to, ReplicationStatus::default());
     ServerResponse::Reply(Reply::Redirect(redirect))
 }
 
@@ -91,7 +91,7 @@ pub(super) fn served(command: Command) -> ServerResponse {
 /// A Sentinel's answer.
 pub(super) fn named(primary: Addr, down: bool) -> Reply {
     let node = NodeId(primary.0);
-    Reply::Sentinel(Answer::Primary {
+    Reply::Sentinel(SentinelReply::Primary {
         node,
         down,
         failing_over: false,
@@ -100,14 +100,14 @@ pub(super) fn named(primary: Addr, down: bool) -> Reply {
 
 pub(super) fn role(role: Role, primary: Option<Addr>) -> Reply {
     Reply::Info {
-        belief: Belief {
+        belief: ReplicationStatus {
             role,
-            ..Belief::default()
+            ..ReplicationStatus::default()
         },
         primary,
         offset: 0.into(),
         link_down_seconds: 0,
-        particulars: ParticularsId::default(),
+        particulars: InfoFieldsId::default(),
     }
 }
 
@@ -161,7 +161,7 @@ impl ClientRig {
             spec
         };
         let mut topologies = Topologies::default();
-        topologies.keep(halves(OLD, NEW));
+        topologies.intern(halves(OLD, NEW));
         let mut addresses = AddressBook::new([("old".into(), 6379), ("new".into(), 6379)]);
         addresses.intern("nowhere", 1).expect("room");
         let sentinels = ["sentinel/0", "sentinel/1"].map(|name| addresses.intern(name, 26379));
@@ -276,7 +276,7 @@ impl ClientRig {
                 let (addr, conn) = self.conns[&slot.0];
                 let input = match serve(addr, request.command, self.now) {
                     ServerResponse::Silence => return,
-                    ServerResponse::Hangs => Input::Closed(slot, Closing::Fin),
+                    ServerResponse::Hangs => Input::Closed(slot, CloseReason::Fin),
                     ServerResponse::Reply(reply) => Input::Reply(slot, request.tag, reply),
                 };
                 self.schedule(self.now + RTT, Some(conn), input);

@@ -11,7 +11,7 @@ fn write(preset: &str, is: Role, millis: u64) -> (Vec<u16>, ClientRig) {
     rig.run(ms(millis), |addr, command, _| match command {
         Command::Sentinel(_) => {
             asked.push(addr.0 - first.0);
-            ServerResponse::Reply(Reply::Sentinel(Answer::Primary {
+            ServerResponse::Reply(Reply::Sentinel(SentinelReply::Primary {
                 node: NodeId(OLD.0),
                 down: false,
                 failing_over: true,

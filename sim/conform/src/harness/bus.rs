@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
-    BusInput, BusMessage, ClusterEvent, ClusterSpec, Command, Config, HASH_SLOTS, HashSlot, Input,
-    NodeId, Note, Server, Way, WriteId,
+    BusDirection, BusInput, BusMessage, ClusterEvent, ClusterSpec, Command, Config, HASH_SLOTS,
+    HashSlot, Input, NodeId, Server, ServerEvent, WriteId,
 };
 
 use super::Harness;
@@ -129,7 +129,7 @@ impl Harness {
         &mut self,
         node: NodeId,
         peer: NodeId,
-        way: Way,
+        way: BusDirection,
         message: BusMessage,
     ) {
         if self.are_partitioned(node, peer) {
@@ -138,11 +138,11 @@ impl Harness {
         let at = self.now + self.bus.delay;
         let links = &mut self.bus.links;
         match way {
-            Way::Out => {
+            BusDirection::Out => {
                 let link = links.iter_mut().find(|l| l.from == node && l.to == peer);
                 link.expect("a link").forward.push_back((at, message));
             }
-            Way::In => {
+            BusDirection::In => {
                 // The peer may have closed the link in the meantime.
                 if let Some(link) = links.iter_mut().find(|l| l.from == peer && l.to == node) {
                     link.backward.push_back((at, message));
@@ -151,10 +151,10 @@ impl Harness {
         }
     }
 
-    pub(super) fn close_bus_link(&mut self, node: NodeId, peer: NodeId, way: Way) {
+    pub(super) fn close_bus_link(&mut self, node: NodeId, peer: NodeId, way: BusDirection) {
         let (from, to, peer_way) = match way {
-            Way::Out => (node, peer, Way::In),
-            Way::In => (peer, node, Way::Out),
+            BusDirection::Out => (node, peer, BusDirection::In),
+            BusDirection::In => (peer, node, BusDirection::Out),
         };
         let links = &mut self.bus.links;
         let before = links.len();
@@ -175,13 +175,13 @@ impl Harness {
         for link in gone {
             if link.to == node {
                 let input = if link.connected {
-                    BusInput::Closed(Way::Out)
+                    BusInput::Closed(BusDirection::Out)
                 } else {
                     BusInput::Failed
                 };
                 self.server_mut(link.from).deliver(Input::Bus(node, input));
             } else {
-                let closed = BusInput::Closed(Way::In);
+                let closed = BusInput::Closed(BusDirection::In);
                 self.server_mut(link.to).deliver(Input::Bus(node, closed));
             }
         }
@@ -199,10 +199,10 @@ impl Harness {
         let mut arrivals = Vec::new();
         for link in &mut self.bus.links {
             while let Some(message) = due(&mut link.forward) {
-                arrivals.push((link.to, link.from, Way::In, message));
+                arrivals.push((link.to, link.from, BusDirection::In, message));
             }
             while let Some(message) = due(&mut link.backward) {
-                arrivals.push((link.from, link.to, Way::Out, message));
+                arrivals.push((link.from, link.to, BusDirection::Out, message));
             }
         }
         for (node, peer, way, message) in &arrivals {
@@ -236,7 +236,7 @@ impl Harness {
     /// Returns the cluster events so far, each with the node that reported it.
     pub fn cluster_events(&self) -> impl Iterator<Item = (NodeId, ClusterEvent)> + '_ {
         self.events.iter().filter_map(|(node, note)| {
-            let Note::Cluster(what) = *note else {
+            let ServerEvent::Cluster(what) = *note else {
                 return None;
             };
             Some((*node, what))

@@ -2,9 +2,10 @@
 //! stepping time and collecting replies asynchronously.
 
 use rebound_engine::{Duration, Time};
-use rebound_net::{Closing, HostId};
+use rebound_net::{CloseReason, HostId};
 use rebound_sim::valkey::{
-    Addr, AddressBook, Behaviour, Clock, Command, Config, Input, NodeId, Reply, Request, Start, Tag,
+    Addr, AddressBook, Behaviour, Command, Config, HostClock, Input, NodeId, Reply, Request,
+    StartMode, Tag,
 };
 
 use super::{ClientHandle, Harness, HarnessConnection};
@@ -22,9 +23,9 @@ impl Harness {
 
     /// Starts a node with `serverCron` at `phase` within its second. A real cron starts with the
     /// process, but a recording shows only its later ticks.
-    pub(crate) fn launch(&mut self, node: NodeId, phase: Duration, clock: Clock) {
+    pub(crate) fn launch(&mut self, node: NodeId, phase: Duration, clock: HostClock) {
         self.nodes[usize::from(node.0)].running = true;
-        let start = Start::Earlier {
+        let start = StartMode::Earlier {
             phase,
             clock,
             in_turn: false,
@@ -131,7 +132,7 @@ impl Harness {
             self.connections[client.0].open = false;
             self.by_slot.remove(&(node.0, slot.0));
             self.server_mut(node)
-                .deliver(Input::Closed(slot, Closing::Fin));
+                .deliver(Input::Closed(slot, CloseReason::Fin));
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use rebound_engine::{Duration, Time};
-use rebound_net::{Closing, ConnectFailure, HostId};
+use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::valkey::{Addr, Command, ConnSlot, Input, LinkNo, Message, NodeId};
 
 use super::Harness;
@@ -282,7 +282,7 @@ impl Harness {
                 (true, LinkItem::End) => {
                     link.accepter_open = false;
                     self.server_mut(to)
-                        .deliver(Input::Closed(slot, Closing::Fin));
+                        .deliver(Input::Closed(slot, CloseReason::Fin));
                 }
                 (false, LinkItem::End) => {
                     link.opener_open = false;
@@ -377,7 +377,7 @@ impl Harness {
         }
         if accepter {
             self.server_mut(to)
-                .deliver(Input::Closed(slot, Closing::Reset));
+                .deliver(Input::Closed(slot, CloseReason::Reset));
         }
     }
 }

@@ -9,10 +9,11 @@ mod links;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use rebound_engine::{Calm, Duration, Time};
+use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_sim::valkey::{
-    Addr, AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, FailoverState,
-    Input, Message, NodeId, Note, Payloads, Reply, Request, Server, Start, Tag, Topologies, Turn,
+    Addr, AddressBook, Behaviour, Command, Config, ConnSlot, Effect, FailoverState, HostClock,
+    Input, Message, NodeId, Payloads, RandomSource, Reply, Request, Server, ServerEvent, StartMode,
+    Tag, Topologies, Turn,
 };
 
 use links::ServerLink;
@@ -83,14 +84,14 @@ pub struct Harness {
     /// The events on connections between nodes, except the replication stream and snapshots.
     pub wire: Vec<WireRecord>,
     /// The servers' trace events.
-    pub events: Vec<(NodeId, Note)>,
+    pub events: Vec<(NodeId, ServerEvent)>,
 }
 
 /// A linear congruential generator, so that every test sees the same random choices.
 struct FixedRandom(u64);
 
-impl Chance for FixedRandom {
-    fn below(&mut self, _: &'static str, n: u64, _: Calm) -> u64 {
+impl RandomSource for FixedRandom {
+    fn below(&mut self, _: &'static str, n: u64, _: DefaultChoice) -> u64 {
         self.0 = self.0.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
         (self.0 >> 33) % n
     }
@@ -124,7 +125,7 @@ impl Harness {
     fn begin(&mut self) {
         for n in 0..self.nodes.len() as u16 {
             let phase = Duration::millis(100 + 137 * u64::from(n));
-            self.launch(NodeId(n), phase, Clock::default());
+            self.launch(NodeId(n), phase, HostClock::default());
         }
         self.settle();
         self.advance(Duration::millis(2_500));
@@ -195,7 +196,7 @@ impl Harness {
         self.server(node).primary().is_none()
     }
 
-    fn boot(&mut self, node: NodeId, start: Start) {
+    fn boot(&mut self, node: NodeId, start: StartMode) {
         self.with_turn(node, |server, turn, primary| {
             server.boot(primary, start, turn)
         });
@@ -227,7 +228,7 @@ impl Harness {
     /// Restarts a dead process.
     pub fn start(&mut self, node: NodeId) {
         self.nodes[usize::from(node.0)].running = true;
-        self.boot(node, Start::Now);
+        self.boot(node, StartMode::Now);
         self.settle();
     }
 

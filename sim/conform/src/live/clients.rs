@@ -8,16 +8,16 @@ use std::rc::Rc;
 
 use rebound_engine::{Chooser, Time};
 use rebound_host::resp::{Decoder, encode};
-use rebound_net::{Closing, ConnId, ConnectFailure, HostId, Note as NetNote};
+use rebound_net::{CloseReason, ConnId, ConnectFailure, HostId, TcpEvent as NetNote};
 use rebound_sim::client::{
-    Client, ClientId, ClientSpec, ClientStreams, CommandOutcome, ConnSlot, Context, Effect, Input,
-    Note as ClientNote, Waits,
+    Client, ClientEvent as ClientNote, ClientId, ClientSpec, ClientStreams, CommandOutcome,
+    ConnSlot, Context, Effect, Input, WaitReason,
 };
-use rebound_sim::scenario::AS_DRIVEN;
+use rebound_sim::scenario::LIVE_FALLBACK;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Addr, Belief, ClientGuard, Command, NodeId, Reply, Request, Tag, Topologies, WriteId,
+    Addr, ClientGuard, Command, NodeId, ReplicationStatus, Reply, Request, Tag, Topologies, WriteId,
 };
 use rebound_sim::world::client_specs;
 use tokio::net::TcpStream;
@@ -87,7 +87,7 @@ impl LiveClients {
         let ports = ports.collect();
         chooser.reset(seed);
         if let Some(choices) = &plan.choices {
-            chooser.follow(choices, AS_DRIVEN);
+            chooser.follow(choices, LIVE_FALLBACK);
         }
         Rc::new(LiveClients {
             specs,
@@ -139,7 +139,7 @@ impl LiveClients {
     }
 
     /// Returns what a client's oldest open command waits for, and a description of that.
-    pub fn waits(&self, client: ClientId) -> (Option<Waits>, String) {
+    pub fn waits(&self, client: ClientId) -> (Option<WaitReason>, String) {
         let shared = self.shared.borrow();
         let oldest = shared.ports[client.0 as usize].client.oldest_open();
         oldest.map_or((None, "has ended".to_owned()), |pending| {
@@ -344,14 +344,16 @@ impl LiveClients {
                 return;
             }
         };
-        let belief = to.map_or_else(Belief::default, |to| self.context.node(to).belief.get());
+        let belief = to.map_or_else(ReplicationStatus::default, |to| {
+            self.context.node(to).belief.get()
+        });
         let address = |host: &str, port| self.context.plan_address(host, port);
         let table = (asked.command == Command::ClusterSlots)
             .then(|| topology(reply, address))
             .flatten();
         let known = match table {
             Some(table) => Ok(Reply::Topology(
-                self.shared.borrow_mut().topologies.keep(table),
+                self.shared.borrow_mut().topologies.intern(table),
             )),
             None => answer(asked.command.kind(), reply, belief, address),
         };
@@ -461,13 +463,13 @@ async fn connect(
     let receiving = async { tokio::join!(read, decode) };
     let how = tokio::select! {
         biased;
-        () = held.reset.notified() => Closing::Reset,
-        _ = receiving => Closing::Fin,
+        () = held.reset.notified() => CloseReason::Reset,
+        _ = receiving => CloseReason::Fin,
         // The client has dropped the connection, or a write has failed.
-        _ = sending => Closing::Reset,
+        _ = sending => CloseReason::Reset,
     };
     drop(held);
-    if how == Closing::Reset {
+    if how == CloseReason::Reset {
         let _ = stream.set_zero_linger();
         // The reset reaches each end after that direction's latency.
         let server = async {

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualEnd, NodeId, Note as NodeNote};
+use rebound_sim::valkey::{
+    ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, ServerEvent as NodeNote,
+};
 use serde_json::{Map, Value};
 
 use super::context::{LiveContext, node_letter};
@@ -86,9 +88,9 @@ pub(super) fn parse_pause_line(text: &str) -> Option<ClusterEvent> {
         return Some(ClusterEvent::ManualFailoverStarted { replica });
     }
     let how = if text.starts_with("Manual failover timed out") {
-        ManualEnd::TimedOut
+        ManualFailoverEnd::TimedOut
     } else if text.starts_with("Before turning into a replica") {
-        ManualEnd::Over
+        ManualFailoverEnd::Over
     } else {
         return None;
     };
@@ -232,7 +234,7 @@ mod tests {
         let replica = NodeId(1);
         let started = ClusterEvent::ManualFailoverStarted { replica };
         assert_eq!(assumed_age(&started, ago), ago);
-        let how = ManualEnd::Over;
+        let how = ManualFailoverEnd::Over;
         let ended = ClusterEvent::ManualFailoverEnded { how };
         assert_eq!(assumed_age(&ended, ago), Duration::from_micros(3_700));
     }

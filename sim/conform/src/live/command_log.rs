@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote, Policy};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome, Policy};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, RedirectKind};
-use rebound_view::Run;
+use rebound_view::RunState;
 use serde_json::Value;
 
 use super::context::{LiveContext, node_letter};
@@ -25,14 +25,14 @@ struct SentCommand {
 
 /// The client commands that have not ended yet.
 pub(crate) struct CommandLog {
-    run: Run,
+    run: RunState,
     sent: BTreeMap<(ClientId, u32), SentCommand>,
 }
 
 impl CommandLog {
     pub fn new(plan: &Arc<Plan>) -> CommandLog {
         CommandLog {
-            run: Run::new(plan, plan.behaviour),
+            run: RunState::new(plan, plan.behaviour),
             sent: BTreeMap::new(),
         }
     }

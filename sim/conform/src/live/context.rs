@@ -9,10 +9,10 @@ use std::time::Instant;
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{Occasion, Plan, Trigger};
+use rebound_sim::scenario::{Plan, StepTiming, Trigger};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Addr, Belief, Command, FailoverState, NodeId, Role};
+use rebound_sim::valkey::{Addr, Command, FailoverState, NodeId, ReplicationStatus, Role};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, oneshot};
 
@@ -29,7 +29,7 @@ pub struct LiveNode {
     pub server: RefCell<LiveProcess>,
     pub ports: ServerPorts,
     /// Its replication status at the last poll.
-    pub belief: Cell<Belief>,
+    pub belief: Cell<ReplicationStatus>,
     /// Its shard at the last poll, identified by the shard's initial primary.
     pub shard: Cell<NodeId>,
     /// Its latest state from any source, for triggers.
@@ -241,8 +241,8 @@ impl LiveContext {
         self.began.set(Some(Instant::now()));
         let items = self.plan.timeline.iter().enumerate();
         let waiting = items.filter_map(|(item, each)| match each.occasion {
-            Occasion::At(_) => None,
-            Occasion::When {
+            StepTiming::At(_) => None,
+            StepTiming::When {
                 trigger,
                 not_before,
             } => Some(ArmedItem {

@@ -11,7 +11,7 @@ use rebound_engine::Time;
 use rebound_sim::scenario::{Action, Plan};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{FaultKind, Record, Sink};
-use rebound_sim::valkey::{Addr, Belief, Command, NodeId};
+use rebound_sim::valkey::{Addr, Command, NodeId, ReplicationStatus};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::{LocalSet, spawn_local};
 
@@ -233,7 +233,7 @@ fn nodes(
         nodes.push(LiveNode {
             server: RefCell::new(server),
             ports: *own,
-            belief: Cell::new(Belief::default()),
+            belief: Cell::new(ReplicationStatus::default()),
             shard: Cell::new(plan.root_of(NodeId(id as u16))),
             known: Cell::new(LatestState::at_first(node.replica_of.is_some())),
             handing_over: Cell::new(false),

@@ -10,7 +10,7 @@ use rebound_engine::Time;
 use rebound_sim::client::WriteRange;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::key;
-use rebound_sim::valkey::{Command, CommandKind, Data, NodeId, ReplOp, Role, WriteId};
+use rebound_sim::valkey::{Command, CommandKind, Dataset, NodeId, ReplOp, Role, WriteId};
 
 use super::context::LiveContext;
 use super::net::admin_connection::DirectConnection;
@@ -41,7 +41,7 @@ pub struct WriteLog {
 type KeyValues = BTreeMap<u32, Resp>;
 
 /// A node's final writes, whether it is a primary, and whether it is running.
-pub type FinalNodeData = (Data, bool, bool);
+pub type FinalNodeData = (Dataset, bool, bool);
 
 impl WriteLog {
     /// Records a command that a client sends.
@@ -89,8 +89,8 @@ impl WriteLog {
     }
 
     /// Returns the acknowledged writes that a node with these values has not certainly lost.
-    fn surviving_writes(&self, values: &KeyValues) -> Data {
-        let mut data = Data::default();
+    fn surviving_writes(&self, values: &KeyValues) -> Dataset {
+        let mut data = Dataset::default();
         for write in self.served.keys() {
             let set = self.sets.get(write);
             let set = set.filter(|set| !self.changed.contains(&set.key));

@@ -9,7 +9,7 @@ use rebound_engine::Time;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Command, CommandKind, FailoverState, NodeId, Note as NodeNote, Relation, Role,
+    Command, CommandKind, FailoverState, NodeId, PeerAction, Role, ServerEvent as NodeNote,
 };
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
@@ -137,7 +137,7 @@ impl LiveOperator {
                 context.fail(format!("{name} cannot be sent to a real server"));
                 return;
             };
-            if let Command::ClusterPeer(Relation::Meet, peer) = command
+            if let Command::ClusterPeer(PeerAction::Meet, peer) = command
                 && let Some(bus) = context.node(*peer).ports.bus
             {
                 words.push(bus.proxy.to_string());

@@ -6,8 +6,8 @@ use std::time::Duration;
 use rebound_engine::Time;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Belief, ClusterEvent, FailoverEnd, FailoverState, LinkState, NodeId, Note as NodeNote, ReplId,
-    Role,
+    ClusterEvent, FailoverEnd, FailoverState, LinkState, NodeId, ReplId, ReplicationStatus, Role,
+    ServerEvent as NodeNote,
 };
 use serde_json::{Map, Value};
 
@@ -42,7 +42,7 @@ pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
     let context = timeline.context.clone();
     let mut conn: Option<DirectConnection> = None;
     let mut known = Map::new();
-    let mut last: Option<Belief> = None;
+    let mut last: Option<ReplicationStatus> = None;
     let (mut asked_before, mut noted) = (Time::ZERO, Time::ZERO);
     loop {
         record_log(&context, node);
@@ -178,7 +178,7 @@ fn record_fields(
     }
 }
 
-fn belief(fields: &Map<String, Value>) -> Option<Belief> {
+fn belief(fields: &Map<String, Value>) -> Option<ReplicationStatus> {
     let field = |name: &str| fields.get(name).and_then(Value::as_str);
     let role = match field("role")? {
         "master" => Role::Primary,
@@ -199,7 +199,7 @@ fn belief(fields: &Map<String, Value>) -> Option<Belief> {
         Some("failover-in-progress") => FailoverState::InProgress,
         _ => FailoverState::NoFailover,
     };
-    Some(Belief {
+    Some(ReplicationStatus {
         role,
         failover,
         link,
@@ -224,8 +224,8 @@ fn trace_change(
     context: &LiveContext,
     node: NodeId,
     between: (Time, Time),
-    before: Option<Belief>,
-    now: Belief,
+    before: Option<ReplicationStatus>,
+    now: ReplicationStatus,
 ) {
     context.node(node).belief.set(now);
     let (first, at) = between;

@@ -5,27 +5,27 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{
-    Action, Drivability, Faults, Occasion, Plan, TimelineItem, undrivable,
+    Action, Faults, LiveObstacle, Plan, StepTiming, TimelineItem, live_obstacles,
 };
-use rebound_sim::world::drawn_faults;
+use rebound_sim::world::random_faults;
 
 /// Time that a real server takes to save or load a snapshot of a scenario's few keys.
 const SNAPSHOT: Duration = Duration::micros(500);
 
 /// Returns a plan whose timeline holds the faults that `seed` chooses, with realistic snapshot
 /// times. Also returns the faults that were skipped because they cannot run live.
-pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
+pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveObstacle>) {
     let mut fixed = Plan::clone(plan);
-    let cannot = undrivable(plan);
+    let cannot = live_obstacles(plan);
     let mut left_out = Vec::new();
-    let drawn = drawn_faults(plan, seed);
+    let drawn = random_faults(plan, seed);
     for (place, (spec, drawn)) in plan.faults.specs.iter().zip(drawn).enumerate() {
         if !drawn.happens {
             continue;
         }
         let name = format!("faults.may[{place}]");
         if let Some(step) = cannot.iter().find(|step| step.place == name) {
-            left_out.push(Drivability {
+            left_out.push(LiveObstacle {
                 place: format!(
                     "{name}, at {} for {}",
                     Duration(drawn.begins.0),
@@ -36,7 +36,7 @@ pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability
             continue;
         }
         fixed.timeline.push(TimelineItem {
-            occasion: Occasion::At(drawn.begins),
+            occasion: StepTiming::At(drawn.begins),
             after: Duration::ZERO,
             action: with_duration(&spec.action, drawn.lasts),
             may_fail: true,

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use rebound_engine::Time;
 use rebound_sim::scenario::{MONITORED, Plan, Trigger};
-use rebound_sim::sentinel::{Note, Party, SentinelId};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::NodeId;
 
@@ -241,8 +241,8 @@ fn trace_event(
     let Some(at) = now.0.checked_sub(ago.as_nanos() as u64) else {
         return;
     };
-    let about = about.map_or(Party::Sentinel(id), |name| party(&name));
-    if what == Note::ElectedLeader {
+    let about = about.map_or(InstanceId::Sentinel(id), |name| party(&name));
+    if what == SentinelEvent::ElectedLeader {
         context.leader.set(Some(id));
     }
     let event = Event::Sentinel {
@@ -258,12 +258,12 @@ fn trace_event(
 }
 
 /// Parses a name from a recording, such as `a` or `s1`.
-fn party(name: &str) -> Party {
+fn party(name: &str) -> InstanceId {
     match name.strip_prefix('s').and_then(|n| n.parse::<u8>().ok()) {
-        Some(number) => Party::Sentinel(SentinelId(number.saturating_sub(1))),
+        Some(number) => InstanceId::Sentinel(SentinelId(number.saturating_sub(1))),
         None => {
             let node_letter = name.bytes().next().unwrap_or(b'a');
-            Party::Node(NodeId(node_letter.saturating_sub(b'a').into()))
+            InstanceId::Node(NodeId(node_letter.saturating_sub(b'a').into()))
         }
     }
 }

@@ -6,11 +6,11 @@ use std::rc::{Rc, Weak};
 use rebound_engine::{Duration, Time};
 use rebound_net::{Direction, HostId};
 use rebound_sim::scenario::{
-    Action, MONITORED, Occasion, PathFault, SentinelAction, Trigger, WhichSentinel,
+    Action, MONITORED, PathFault, SentinelAction, SentinelTarget, StepTiming, Trigger,
 };
-use rebound_sim::sentinel::{SentinelCommand, SentinelId, Way};
+use rebound_sim::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_sim::trace::{Event, FaultKind};
-use rebound_sim::valkey::{Belief, FailoverState, NodeId, Role};
+use rebound_sim::valkey::{FailoverState, NodeId, ReplicationStatus, Role};
 use tokio::sync::oneshot;
 
 use super::context::{
@@ -45,7 +45,7 @@ impl LiveTimeline {
     pub fn begin(self: &Rc<LiveTimeline>) {
         self.context.begin();
         for (item, each) in self.context.plan.timeline.iter().enumerate() {
-            if let Occasion::At(at) = each.occasion {
+            if let StepTiming::At(at) = each.occasion {
                 let due = self.context.instant(at + each.after);
                 let timeline = self.clone();
                 tokio::task::spawn_local(async move {
@@ -186,7 +186,7 @@ impl LiveTimeline {
         let (context, now) = (&self.context, self.context.now());
         context.paths.notify_change();
         let own = context.node(node);
-        own.belief.set(Belief::default());
+        own.belief.set(ReplicationStatus::default());
         own.known.set(LatestState::nothing(now));
         own.handing_over.set(false);
         own.shutting_down.set(false);
@@ -315,11 +315,11 @@ fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<Li
 }
 
 /// Applies a timeline action to a Sentinel.
-fn act_on_sentinel(timeline: &LiveTimeline, which: WhichSentinel, action: &SentinelAction) {
+fn act_on_sentinel(timeline: &LiveTimeline, which: SentinelTarget, action: &SentinelAction) {
     let context = &timeline.context;
     let id = match which {
-        WhichSentinel::This(id) => id,
-        WhichSentinel::Leader => match context.leader.get() {
+        SentinelTarget::This(id) => id,
+        SentinelTarget::Leader => match context.leader.get() {
             Some(id) => id,
             None => return,
         },
@@ -383,10 +383,10 @@ async fn command_sentinel(context: &LiveContext, id: SentinelId, commands: &[Sen
     };
     for command in commands {
         let cmd = match command {
-            SentinelCommand::Failover(Way::Classic) => {
+            SentinelCommand::Failover(FailoverMode::Classic) => {
                 format!("SENTINEL FAILOVER {MONITORED}")
             }
-            SentinelCommand::Failover(Way::Coordinated) => {
+            SentinelCommand::Failover(FailoverMode::Coordinated) => {
                 format!("SENTINEL FAILOVER {MONITORED} COORDINATED")
             }
             SentinelCommand::Reset => "SENTINEL RESET *".to_owned(),
@@ -399,7 +399,7 @@ async fn command_sentinel(context: &LiveContext, id: SentinelId, commands: &[Sen
         context.record_line("admin", asked);
         // The hand-over may be too short for polls to see, so the proxy detects it from the
         // primary's next outgoing connection.
-        let hands_over = *command == SentinelCommand::Failover(Way::Coordinated);
+        let hands_over = *command == SentinelCommand::Failover(FailoverMode::Coordinated);
         let handing_over = |handing_over| {
             let is_primary = |node: &&LiveNode| node.known.get().role == Some(Role::Primary);
             for node in context.nodes.iter().filter(is_primary) {

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
-use rebound_sim::check::{Checks, Ending, Found, NodeAtEnd, Unfinished};
-use rebound_sim::client::{ClientId, Waits};
+use rebound_sim::check::{Checks, NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
+use rebound_sim::client::{ClientId, WaitReason};
 use rebound_sim::results::CheckId;
 use rebound_sim::trace::Record;
-use rebound_sim::valkey::Data;
-use rebound_view::Run;
+use rebound_sim::valkey::Dataset;
+use rebound_view::RunState;
 
 /// Returns `Ok` if `check` can be evaluated on real servers.
 ///
@@ -53,7 +53,7 @@ pub struct LiveFindings {
     /// The number of findings of each check that has any.
     pub totals: BTreeMap<CheckId, u64>,
     /// The first few findings, in time order.
-    pub found: Vec<Found>,
+    pub found: Vec<RawFinding>,
 }
 
 /// Runs every check that supports live runs over `records`, which are in time order and end at
@@ -63,11 +63,11 @@ pub struct LiveFindings {
 /// primary and whether it is running. `waits` describes what a client's unfinished command waits
 /// for.
 pub fn run_checks(
-    run: &Run,
+    run: &RunState,
     records: &[Record],
     until: Time,
-    nodes: &[(Data, bool, bool)],
-    waits: impl Fn(ClientId) -> (Option<Waits>, String),
+    nodes: &[(Dataset, bool, bool)],
+    waits: impl Fn(ClientId) -> (Option<WaitReason>, String),
 ) -> LiveFindings {
     let plan = run.plan();
     let mut checks = Checks::new(plan, |check| check_live_support(check).is_ok());
@@ -77,14 +77,14 @@ pub fn run_checks(
     let oldest = run.clients().filter_map(|(client, state)| {
         let oldest = state.open().next()?;
         let (waits, reason) = waits(client);
-        Some(Unfinished {
+        Some(UnfinishedCommand {
             command: (client, oldest.number, oldest.kind),
             issued_at: oldest.issued_at,
             waits,
             reason,
         })
     });
-    checks.end(&Ending {
+    checks.end(&RunEnd {
         at: until,
         healed_at: plan.limits.heal_at,
         nodes: (nodes.iter())
@@ -103,6 +103,6 @@ pub fn run_checks(
     });
     LiveFindings {
         totals: totals.collect(),
-        found: checks.take_found(),
+        found: checks.take_findings(),
     }
 }

@@ -4,10 +4,10 @@
 use std::iter::successors;
 use std::sync::Arc;
 
-use rebound_engine::{Answer, Chooser, Distribution, Duration, TieBreak, Time};
+use rebound_engine::{ChoiceValue, Chooser, Distribution, Duration, TieBreak, Time};
 use rebound_net::TcpTimers;
 use rebound_sim::scenario::{
-    AS_DRIVEN, Action, Occasion, PathPlan, Plan, Selector, SentinelAction, Trigger,
+    Action, LIVE_FALLBACK, PathPlan, Plan, Selector, SentinelAction, StepTiming, Trigger,
 };
 use rebound_sim::valkey::NodeId;
 
@@ -39,7 +39,7 @@ pub fn after_warm_up(plan: &Plan) -> (Plan, Time) {
     let begins = warm_up_end(plan);
     let mut plan = postpone(plan, begins.since(Time::ZERO));
     use_loopback_tcp(&mut plan, true);
-    plan.unnamed = AS_DRIVEN;
+    plan.unnamed = LIVE_FALLBACK;
     if let Some(cluster) = &mut plan.cluster {
         cluster.loaded = true;
     }
@@ -71,8 +71,8 @@ fn postpone(plan: &Plan, by: Duration) -> Plan {
     }
     for item in &mut later.timeline {
         match &mut item.occasion {
-            Occasion::At(time)
-            | Occasion::When {
+            StepTiming::At(time)
+            | StepTiming::When {
                 not_before: time, ..
             } => *time += by,
         }
@@ -83,7 +83,7 @@ fn postpone(plan: &Plan, by: Duration) -> Plan {
     if let Some(choices) = &mut later.choices {
         let choices = Arc::make_mut(choices).choices.iter_mut();
         for (_, answer) in choices.filter(|(name, _)| name.what == "arrival") {
-            if let Answer::Time(time) = answer {
+            if let ChoiceValue::Time(time) = answer {
                 *time += by;
             }
         }
@@ -186,14 +186,14 @@ pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
     other.limits.load_until = other.limits.load_until.max(other.limits.heal_at);
     for item in &mut other.timeline {
         match &mut item.occasion {
-            Occasion::At(time) => shift(time, below(either_way)),
-            Occasion::When { trigger, .. }
+            StepTiming::At(time) => shift(time, below(either_way)),
+            StepTiming::When { trigger, .. }
                 if is_polled(*trigger) || item.after > Duration::ZERO =>
             {
                 item.after += below(STEP_JITTER);
             }
             // The proxy holds the message until the step is done.
-            Occasion::When { .. } => {}
+            StepTiming::When { .. } => {}
         }
     }
     for item in &mut other.timeline {
@@ -266,8 +266,8 @@ mod tests {
         let times = |seed| {
             let (plan, idle) = with_jitter(&plan, seed);
             let times = plan.timeline.iter().map(|item| match item.occasion {
-                Occasion::At(time) => Time(time.0 - idle.0),
-                Occasion::When { .. } => panic!("it has a time"),
+                StepTiming::At(time) => Time(time.0 - idle.0),
+                StepTiming::When { .. } => panic!("it has a time"),
             });
             times.collect::<Vec<Time>>()
         };

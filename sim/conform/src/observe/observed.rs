@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_net::Note as NetNote;
-use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_net::TcpEvent as NetNote;
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
-    Addr, Command, CommandKind, FailoverState, LinkState, Message, NodeId, Note as NodeNote, Reply,
-    Role,
+    Addr, Command, CommandKind, FailoverState, LinkState, Message, NodeId, Reply, Role,
+    ServerEvent as NodeNote,
 };
-use rebound_view::{Command as OpenCommand, Node, Run, Said};
+use rebound_view::{CommandView as OpenCommand, NodeView, RoleStatus, RunState};
 
 /// The occurrences of one command outcome.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub struct ObservedRun {
     pub exchanges: BTreeMap<(NodeId, NodeId, u64), ObservedHandshake>,
     /// The command outcomes, by client group and description.
     pub commands: BTreeMap<(usize, String), Often>,
-    run: Run,
+    run: RunState,
     /// Connections that were opened during the warm-up.
     early: BTreeSet<(NodeId, NodeId, u64)>,
 }
@@ -81,7 +81,7 @@ impl ObservedRun {
             states: vec![Vec::new(); plan.nodes.len()],
             exchanges: BTreeMap::new(),
             commands: BTreeMap::new(),
-            run: Run::new(plan, plan.behaviour),
+            run: RunState::new(plan, plan.behaviour),
             early: BTreeSet::new(),
             plan: plan.clone(),
         }
@@ -122,7 +122,7 @@ impl ObservedRun {
     }
 
     /// Returns the state of the run after the records so far.
-    pub(crate) fn run(&self) -> &Run {
+    pub(crate) fn run(&self) -> &RunState {
         &self.run
     }
 
@@ -288,8 +288,8 @@ fn handshake_step(command: Command) -> Option<&'static str> {
 pub(crate) const NOT_RUNNING: &str = "not running";
 
 /// Describes a node's role, link and failover state.
-fn describe_state(node: &Node) -> String {
-    let Some(Said { role, link, .. }) = node.said() else {
+fn describe_state(node: &NodeView) -> String {
+    let Some(RoleStatus { role, link, .. }) = node.reported() else {
         return NOT_RUNNING.to_owned();
     };
     let role = match (role, link) {

@@ -1,6 +1,6 @@
 //! The table of a recording's servers, by name and by port.
 
-use rebound_sim::scenario::{cut, quoted};
+use rebound_sim::scenario::{quoted, truncate};
 use rebound_sim::valkey::{AddressBook, NodeId};
 
 use super::error::RecordingError;
@@ -113,7 +113,7 @@ impl NodeTable {
                 format!("the server {}", quoted(name)),
                 format!(
                     "one that was started: {}",
-                    cut(&names.join(", "), MAX_NAMES_LENGTH)
+                    truncate(&names.join(", "), MAX_NAMES_LENGTH)
                 ),
             )
         })

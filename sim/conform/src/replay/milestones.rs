@@ -12,7 +12,7 @@
 use std::fmt;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Note, Role};
+use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Role, ServerEvent};
 
 use crate::recording::node_table::NodeTable;
 use crate::recording::{LineEvent, RecordedLine, instant};
@@ -119,9 +119,9 @@ pub(crate) struct MilestoneTracker {
 }
 
 impl MilestoneTracker {
-    pub fn note(&mut self, at: Time, node: NodeId, note: &Note) {
+    pub fn note(&mut self, at: Time, node: NodeId, note: &ServerEvent) {
         match *note {
-            Note::Failover { state, how, .. } => {
+            ServerEvent::Failover { state, how, .. } => {
                 self.of(node).1 = state;
                 let what = match state {
                     FailoverState::NoFailover => FailoverMark::Over(how),
@@ -130,7 +130,7 @@ impl MilestoneTracker {
                 };
                 self.passed.push(FailoverMilestone { at, node, what });
             }
-            Note::Role { role, .. } => {
+            ServerEvent::Role { role, .. } => {
                 let state = self.of(node);
                 let before = state.0.replace(role);
                 let outside = state.1 == FailoverState::NoFailover;
@@ -141,14 +141,14 @@ impl MilestoneTracker {
                 };
                 self.passed.push(FailoverMilestone { at, node, what });
             }
-            Note::Gate { .. }
-            | Note::Released { .. }
-            | Note::Operator { .. }
-            | Note::Cluster(_)
-            | Note::Process(_)
-            | Note::Repeated { .. }
-            | Note::Published { .. }
-            | Note::Resync { .. } => {}
+            ServerEvent::Gate { .. }
+            | ServerEvent::Released { .. }
+            | ServerEvent::Operator { .. }
+            | ServerEvent::Cluster(_)
+            | ServerEvent::Process(_)
+            | ServerEvent::Repeated { .. }
+            | ServerEvent::Published { .. }
+            | ServerEvent::Resync { .. } => {}
         }
     }
 

@@ -3,8 +3,8 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
     AddressBook, ClusterEvent, ClusterFailover, ClusterHealth, Command, ErrorKind, HASH_SLOTS,
-    HashSlot, ManualEnd, NodeId, Redirect, RedirectKind, Relation, Reply, Script, SetSlot,
-    VoteRefusal, WriteId,
+    HashSlot, ManualFailoverEnd, NodeId, PeerAction, Redirect, RedirectKind, Reply, Script,
+    SetSlot, VoteRefusal, WriteId,
 };
 
 use rebound_conform::harness::{A, B, C, Harness};
@@ -262,7 +262,7 @@ fn c70_without_a_quorum_writes_are_released_after_five_seconds() {
         assert!(harness.is_primary(A) && !harness.is_primary(B));
         for node in [A, B] {
             let ended = |event| {
-                let how = ManualEnd::TimedOut;
+                let how = ManualFailoverEnd::TimedOut;
                 event == ClusterEvent::ManualFailoverEnded { how }
             };
             assert_eq!(saw(&harness, node, ended), 1);

@@ -201,10 +201,22 @@ fn c50_another_replica_cannot_come_back_while_it_lasts() {
         let mut harness = Harness::in_progress_with(version, 3, |_| {});
         harness.cut(C, A);
         harness.advance(Duration::secs(3));
-        assert!(!harness.server(C).belief().to_string().contains("link up"));
+        assert!(
+            !harness
+                .server(C)
+                .replication_status()
+                .to_string()
+                .contains("link up")
+        );
         harness.complete();
         harness.advance(Duration::secs(3));
-        assert!(harness.server(C).belief().to_string().contains("link up"));
+        assert!(
+            harness
+                .server(C)
+                .replication_status()
+                .to_string()
+                .contains("link up")
+        );
     }
 }
 
@@ -306,5 +318,11 @@ fn replicaof_in_either_order() {
     harness.advance(Duration::secs(8));
     assert!(!harness.is_primary(A));
     assert_eq!(harness.server(A).replids().0, harness.server(B).replids().0);
-    assert!(harness.server(A).belief().to_string().contains("link up"));
+    assert!(
+        harness
+            .server(A)
+            .replication_status()
+            .to_string()
+            .contains("link up")
+    );
 }

@@ -2,8 +2,8 @@
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    Addr, AddressBook, Belief, Command, ErrorKind, FailoverState, PauseKind, Redirect, Reply,
-    WriteId,
+    Addr, AddressBook, Command, ErrorKind, FailoverState, PauseKind, Redirect, ReplicationStatus,
+    Reply, WriteId,
 };
 
 use rebound_conform::harness::{A, B, C, Harness};
@@ -149,7 +149,7 @@ fn a_redirect_says_what_the_node_believes() {
         belief.to_string(),
         "replica, failover-in-progress, link down"
     );
-    assert_ne!(belief, Belief::default());
+    assert_ne!(belief, ReplicationStatus::default());
 }
 
 #[test]
@@ -440,7 +440,7 @@ fn c52_replicas_of_each_other_redirect_for_ever() {
             assert!(
                 harness
                     .server(node)
-                    .belief()
+                    .replication_status()
                     .to_string()
                     .contains("link up"),
                 "{version}"

@@ -104,7 +104,13 @@ fn c48_a_dual_channel_resynchronization_is_taken_for_a_refusal_before_9_1() {
                 assert!(!harness.is_primary(A));
                 harness.advance(Duration::secs(8));
                 assert_eq!(harness.server(A).replids().0, harness.server(B).replids().0);
-                assert!(harness.server(A).belief().to_string().contains("link up"));
+                assert!(
+                    harness
+                        .server(A)
+                        .replication_status()
+                        .to_string()
+                        .contains("link up")
+                );
             }
             _ => {
                 assert_eq!(harness.state(A), FailoverState::NoFailover);

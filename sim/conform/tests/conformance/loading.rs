@@ -4,8 +4,8 @@
 use rebound_conform::harness::{A, B, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    AddressBook, Command, Config, ErrorKind, LinkState, LoadedFrom, Note, Persistence,
-    ProcessEvent, Reply,
+    AddressBook, Command, Config, ErrorKind, LinkState, LoadedFrom, Persistence, ProcessEvent,
+    Reply, ServerEvent,
 };
 
 fn loads_for(span: Duration) -> impl Fn(&mut Config) {
@@ -19,7 +19,7 @@ fn loads(harness: &Harness) -> Vec<ProcessEvent> {
     let notes = harness.events.iter();
     notes
         .filter_map(|(_, note)| {
-            if let Note::Process(what) = note {
+            if let ServerEvent::Process(what) = note {
                 Some(*what)
             } else {
                 None
@@ -60,7 +60,7 @@ fn a_primary_that_is_started_again_answers_loading_until_its_data_are_there() {
         // Its replica's handshake ends at the PING.
         harness.advance(Duration::millis(7_900));
         assert_eq!(
-            harness.server(B).belief().link,
+            harness.server(B).replication_status().link,
             LinkState::Down,
             "{version}"
         );
@@ -68,7 +68,11 @@ fn a_primary_that_is_started_again_answers_loading_until_its_data_are_there() {
         harness.advance(Duration::millis(200));
         assert_eq!(harness.ask(client, Command::Ping), Some(Reply::Pong));
         harness.advance(Duration::secs(2));
-        assert_eq!(harness.server(B).belief().link, LinkState::Up, "{version}");
+        assert_eq!(
+            harness.server(B).replication_status().link,
+            LinkState::Up,
+            "{version}"
+        );
     }
 }
 
@@ -81,9 +85,17 @@ fn a_replica_dials_when_its_ticks_are_a_whole_second() {
         harness.kill(B);
         harness.start(B);
         harness.advance(Duration::millis(takes + dials_after - 50));
-        assert_eq!(harness.server(B).belief().link, LinkState::Down, "{takes}");
+        assert_eq!(
+            harness.server(B).replication_status().link,
+            LinkState::Down,
+            "{takes}"
+        );
         harness.advance(Duration::millis(150));
-        assert_ne!(harness.server(B).belief().link, LinkState::Down, "{takes}");
+        assert_ne!(
+            harness.server(B).replication_status().link,
+            LinkState::Down,
+            "{takes}"
+        );
     }
 }
 
@@ -125,6 +137,6 @@ fn a_replica_that_loads_a_snapshot_has_no_cron() {
         loading
     );
     harness.advance(Duration::secs(5));
-    assert_eq!(harness.server(B).belief().link, LinkState::Up);
+    assert_eq!(harness.server(B).replication_status().link, LinkState::Up);
     assert_eq!(harness.ask(client, Command::Ping), Some(Reply::Pong));
 }

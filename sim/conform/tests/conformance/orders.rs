@@ -3,8 +3,8 @@
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    AddressBook, ClientType, Command, ErrorKind, FailoverState, Parameter, PauseKind, Reply,
-    Setting,
+    AddressBook, ClientType, Command, ConfigSetting, ErrorKind, FailoverState, Parameter,
+    PauseKind, Reply,
 };
 
 use rebound_conform::harness::{A, B, ClientHandle, Harness};
@@ -112,7 +112,7 @@ fn the_file_decides_what_a_node_comes_back_as() {
 fn what_config_set_changes_counts_at_once_and_until_a_restart() {
     let mut harness = Harness::new("8.1", 2);
     let least = |replicas| {
-        let setting = Setting::read(Parameter::MinReplicasToWrite, replicas);
+        let setting = ConfigSetting::read(Parameter::MinReplicasToWrite, replicas);
         Command::ConfigSet(setting.expect("a number"))
     };
     let refused = Some(Reply::Error(ErrorKind::NoReplicas));

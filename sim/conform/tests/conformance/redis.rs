@@ -3,8 +3,8 @@
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
     AddressBook, Command, Config, ErrorKind, FailoverState, HASH_SLOTS, HashSlot, LinkState,
-    Message, Note, PauseKind, Persistence, ProcessEvent, Reply, Resync, Script, SetSlot, Shutdown,
-    WriteId,
+    Message, PauseKind, Persistence, ProcessEvent, Reply, Resync, Script, ServerEvent, SetSlot,
+    Shutdown, WriteId,
 };
 
 use rebound_conform::harness::{A, B, C, ClientHandle, Harness, WireEvent, WireRecord};
@@ -19,7 +19,7 @@ fn put(harness: &mut Harness, client: ClientHandle, key: u32) -> Option<Reply> {
 
 /// Returns the number of full resyncs so far.
 fn full(harness: &Harness) -> usize {
-    let full = |(_, note): &&(_, Note)| matches!(note, Note::Resync { how, .. } if *how != Resync::Partial);
+    let full = |(_, note): &&(_, ServerEvent)| matches!(note, ServerEvent::Resync { how, .. } if *how != Resync::Partial);
     harness.events.iter().filter(full).count()
 }
 
@@ -38,13 +38,17 @@ fn a_failover_begins_with_the_loss_of_all_replicas() {
             _ => LinkState::Up,
         };
         for replica in [B, C] {
-            let link = harness.server(replica).belief().link;
+            let link = harness.server(replica).replication_status().link;
             assert_eq!(link, expected, "{version}");
         }
         harness.release(A, B, true);
         harness.advance(Duration::secs(3));
         assert!(harness.is_primary(B) && !harness.is_primary(A), "{version}");
-        assert_eq!(harness.server(A).belief().link, LinkState::Up, "{version}");
+        assert_eq!(
+            harness.server(A).replication_status().link,
+            LinkState::Up,
+            "{version}"
+        );
     }
 }
 
@@ -88,7 +92,11 @@ fn replicas_of_a_restarted_primary_need_a_full_resync() {
         harness.events.clear();
         harness.start(A);
         harness.advance(Duration::secs(3));
-        assert_eq!(harness.server(B).belief().link, LinkState::Up, "{version}");
+        assert_eq!(
+            harness.server(B).replication_status().link,
+            LinkState::Up,
+            "{version}"
+        );
         assert_eq!(full(&harness), usize::from(version == "6.2"), "{version}");
     }
 }
@@ -103,10 +111,14 @@ fn a_full_resynchronization_waits_for_nobody() {
         harness.kill(B);
         harness.start(B);
         harness.advance(Duration::secs(2));
-        let link = harness.server(B).belief().link;
+        let link = harness.server(B).replication_status().link;
         assert_eq!(link == LinkState::Up, version == "6.2", "{version}");
         harness.advance(Duration::secs(5));
-        assert_eq!(harness.server(B).belief().link, LinkState::Up, "{version}");
+        assert_eq!(
+            harness.server(B).replication_status().link,
+            LinkState::Up,
+            "{version}"
+        );
     }
 }
 
@@ -128,7 +140,7 @@ fn a_transfer_that_breaks_off_begins_anew() {
         assert_eq!(harness.ask(admin, after), Some(Reply::Ok));
         harness.advance(Duration::millis(500));
         assert_eq!(
-            harness.server(C).belief().link,
+            harness.server(C).replication_status().link,
             LinkState::Sync,
             "{version}"
         );
@@ -168,7 +180,7 @@ fn a_shutdown_waits_for_nobody() {
     assert_eq!(harness.ask(client, told(false)), Some(Reply::Queued));
     assert_eq!(harness.ask(client, Command::Exec), None);
     assert!(!harness.is_running(A));
-    let ends = Note::Process(ProcessEvent::ShutsDown { lagging: 1 });
+    let ends = ServerEvent::Process(ProcessEvent::ShutsDown { lagging: 1 });
     assert!(harness.events.contains(&(A, ends)));
 }
 

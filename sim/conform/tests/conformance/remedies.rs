@@ -263,8 +263,8 @@ fn an_abort_before_the_demotion_closes_the_hand_over_connection() {
     harness.release(A, B, true);
     harness.advance(Duration::secs(2));
     assert!(harness.is_primary(A) && !harness.is_primary(B));
-    assert_eq!(harness.server(A).belief().link, LinkState::None);
-    assert_eq!(harness.server(A).belief().role, Role::Primary);
+    assert_eq!(harness.server(A).replication_status().link, LinkState::None);
+    assert_eq!(harness.server(A).replication_status().role, Role::Primary);
     // No state is left over, so the next failover succeeds.
     harness.failover(false, None);
     harness.advance(Duration::secs(2));
@@ -371,7 +371,7 @@ fn asked_without_a_link(behaviour: &str) -> Harness {
     let mut harness = Harness::in_progress(behaviour);
     harness.cut(B, A);
     harness.advance(Duration::millis(50));
-    assert_ne!(harness.server(B).belief().link, LinkState::Up);
+    assert_ne!(harness.server(B).replication_status().link, LinkState::Up);
     harness.release(A, B, true);
     harness.advance(Duration::millis(50));
     harness

@@ -3,7 +3,8 @@
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    AddressBook, Command, Config, FailoverState, LinkState, Note, PauseKind, Persistence, Reply,
+    AddressBook, Command, Config, FailoverState, LinkState, PauseKind, Persistence, Reply,
+    ServerEvent,
 };
 
 use rebound_conform::harness::{A, B, C, Harness};
@@ -18,7 +19,7 @@ fn at_once(config: &mut Config) {
 }
 
 fn link(harness: &Harness, node: rebound_sim::valkey::NodeId) -> LinkState {
-    harness.server(node).belief().link
+    harness.server(node).replication_status().link
 }
 
 /// 8.1.8 finishes within milliseconds. 9.0.0 and 9.1.2 finish a second later, in the next
@@ -82,11 +83,11 @@ fn a_process_pings_its_replicas_only_after_ten_seconds() {
         harness.advance(Duration::millis(9_900));
         assert_eq!(harness.server(A).offset(), offset, "{version}");
         assert_eq!(link(&harness, B), LinkState::Up);
-        let full = |(node, note): &(_, Note)| {
+        let full = |(node, note): &(_, ServerEvent)| {
             *node == B
                 && matches!(
                     note,
-                    Note::Role {
+                    ServerEvent::Role {
                         link: LinkState::Sync,
                         ..
                     }

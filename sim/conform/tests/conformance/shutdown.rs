@@ -4,7 +4,7 @@
 use rebound_conform::harness::{A, B, ClientHandle, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
-    Command, Config, ErrorKind, NodeId, Note, Persistence, ProcessEvent, Reply, Shutdown,
+    Command, Config, ErrorKind, NodeId, Persistence, ProcessEvent, Reply, ServerEvent, Shutdown,
 };
 
 const SHUTDOWN: Command = told(false, false);
@@ -24,7 +24,7 @@ fn put(harness: &mut Harness, client: ClientHandle, key: u32) -> Option<Reply> {
 
 fn ended(harness: &Harness) -> Option<u32> {
     harness.events.iter().find_map(|(_, note)| {
-        if let Note::Process(ProcessEvent::ShutsDown { lagging }) = note {
+        if let ServerEvent::Process(ProcessEvent::ShutsDown { lagging }) = note {
             Some(*lagging)
         } else {
             None

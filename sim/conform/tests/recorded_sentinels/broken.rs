@@ -7,7 +7,7 @@ use rebound_conform::sentinels::{
 };
 use rebound_engine::{Distribution, Duration, Time};
 use rebound_sim::scenario;
-use rebound_sim::sentinel::{Release, SentinelConfig};
+use rebound_sim::sentinel::{SentinelConfig, SentinelRelease};
 use rebound_sim::valkey::Behaviour;
 
 /// A rule that real Sentinels do not have.
@@ -90,13 +90,13 @@ const BROKEN: [Broken; 20] = [
         config.config_write = Distribution::Constant(Duration::secs(1));
     }),
     broken("no Sentinel can coordinate", COORDINATED, |config| {
-        config.release = Release::V8_0
+        config.release = SentinelRelease::V8_0
     }),
     broken(
         "no Sentinel dies",
         &["coordinated-old-primary-killed"],
         |config| {
-            config.release = Release::V9_0;
+            config.release = SentinelRelease::V9_0;
         },
     ),
     broken(

@@ -14,7 +14,7 @@ mod start;
 
 use std::sync::Arc;
 
-use rebound_sim::scenario::{Occasion, Plan, parse};
+use rebound_sim::scenario::{Plan, StepTiming, parse};
 use rebound_sim::valkey::NodeId;
 use serde_json::{Value, json};
 
@@ -56,13 +56,13 @@ const MAX_ITEMS: usize = 1_000;
 impl Injector {
     /// Creates a generator that adds up to `budget` injections to each run of `plan`.
     pub fn new(plan: &Arc<Plan>, budget: u32) -> Injector {
-        let mut written = Value::Object(plan.written_for_runs());
+        let mut written = Value::Object(plan.runnable_fields());
         if !written["timeline"].is_array() {
             written["timeline"] = json!([]);
         }
         let steps = plan.timeline.iter().filter_map(|item| match item.occasion {
-            Occasion::At(at) => Some((at + item.after).nanos()),
-            Occasion::When { .. } => None,
+            StepTiming::At(at) => Some((at + item.after).nanos()),
+            StepTiming::When { .. } => None,
         });
         let mut swarm = Injector {
             plan: Arc::clone(plan),

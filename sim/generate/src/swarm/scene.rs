@@ -1,7 +1,7 @@
 //! Scenes, the intervals of a run at which injections are aimed, and the choice of target nodes.
 
 use rebound_engine::Time;
-use rebound_sim::scenario::{Occasion, Plan};
+use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::valkey::NodeId;
 
 use crate::draw::Draw;
@@ -14,7 +14,7 @@ pub struct Scene {
     /// The end, where the next scene starts.
     pub until: Time,
     /// The time or trigger by which a timeline can wait for the start.
-    pub occasion: Occasion,
+    pub occasion: StepTiming,
     /// The primary of each node, or `None` for a primary.
     pub primaries: Vec<Option<NodeId>>,
     /// The nodes involved, if any. In a failover, these are the old primary and the new one.
@@ -41,7 +41,7 @@ impl Scene {
         Scene {
             from: Time::ZERO,
             until: plan.limits.load_until,
-            occasion: Occasion::At(Time::ZERO),
+            occasion: StepTiming::At(Time::ZERO),
             primaries: plan.nodes.iter().map(|node| node.replica_of).collect(),
             about: [None; 2],
         }

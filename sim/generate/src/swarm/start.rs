@@ -1,7 +1,7 @@
 //! The start of an injection: a time or a trigger.
 
-use rebound_sim::scenario::{Occasion, Plan, Trigger, TriggerMessage};
-use rebound_sim::sentinel::Note;
+use rebound_sim::scenario::{Plan, StepTiming, Trigger, TriggerMessage};
+use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::valkey::{FailoverState, NodeId};
 use serde_json::{Value, json};
 
@@ -9,15 +9,15 @@ use super::Scene;
 use crate::draw::Draw;
 
 /// The Sentinel events that mark a decision.
-pub const SENTINEL_DECISIONS: [Note; 8] = [
-    Note::Down,
-    Note::ObjectivelyDown,
-    Note::TryFailover,
-    Note::ElectedLeader,
-    Note::Selected,
-    Note::Promoted,
-    Note::SwitchPrimary,
-    Note::ConvertToReplica,
+pub const SENTINEL_DECISIONS: [SentinelEvent; 8] = [
+    SentinelEvent::Down,
+    SentinelEvent::ObjectivelyDown,
+    SentinelEvent::TryFailover,
+    SentinelEvent::ElectedLeader,
+    SentinelEvent::Selected,
+    SentinelEvent::Promoted,
+    SentinelEvent::SwitchPrimary,
+    SentinelEvent::ConvertToReplica,
 ];
 
 /// The start of an injection. Times are in nanoseconds.
@@ -96,8 +96,8 @@ impl InjectionStart {
             _ => draw.between(0, millis),
         } * MILLISECOND;
         match scene.occasion {
-            Occasion::At(at) => InjectionStart::at(at.nanos() + after),
-            Occasion::When {
+            StepTiming::At(at) => InjectionStart::at(at.nanos() + after),
+            StepTiming::When {
                 trigger,
                 not_before,
             } => {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_sim::scenario::{Occasion, Plan, Trigger, load, parse};
+use rebound_sim::scenario::{Plan, StepTiming, Trigger, load, parse};
 use rebound_sim::valkey::NodeId;
 use serde_json::json;
 
@@ -46,7 +46,7 @@ fn injections_keep_the_scenario_valid() {
         }
         let late = Scene {
             from: own.limits.heal_at,
-            occasion: Occasion::When {
+            occasion: StepTiming::When {
                 trigger: Trigger::Promoted(NodeId(0)),
                 not_before: own.limits.heal_at,
             },

@@ -6,7 +6,7 @@ use rebound_net::HostId;
 use rebound_sim::real::{Destination, simulated_ip};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::cluster_id;
-use rebound_sim::sentinel::Party;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Addr, AddressBook, NodeId};
 
 /// The distance from a node's port to its cluster bus port (`CLUSTER_PORT_INCR`).
@@ -22,10 +22,10 @@ fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
 }
 
 /// Returns where a node or Sentinel listens.
-pub(super) fn of_process(plan: &Plan, process: Party) -> SocketAddrV4 {
+pub(super) fn of_process(plan: &Plan, process: InstanceId) -> SocketAddrV4 {
     let addr = match process {
-        Party::Node(node) => AddressBook::of(node),
-        Party::Sentinel(sentinel) => plan.sentinel_address(sentinel),
+        InstanceId::Node(node) => AddressBook::of(node),
+        InstanceId::Sentinel(sentinel) => plan.sentinel_address(sentinel),
     };
     SocketAddrV4::new(simulated_ip(addr), plan.addresses.entry(addr).port)
 }
@@ -35,9 +35,9 @@ pub(super) fn bus_port(port: u16) -> u16 {
 }
 
 /// Returns the node or Sentinel that a host belongs to, or `None` for a client.
-pub(super) fn process_at(plan: &Plan, host: HostId) -> Option<Party> {
+pub(super) fn process_at(plan: &Plan, host: HostId) -> Option<InstanceId> {
     let sentinel = || plan.sentinels().find(|id| plan.sentinel_host(*id) == host);
-    (plan.node_at(host).map(Party::Node)).or_else(|| sentinel().map(Party::Sentinel))
+    (plan.node_at(host).map(InstanceId::Node)).or_else(|| sentinel().map(InstanceId::Sentinel))
 }
 
 /// Returns the address from which a host opens connections.
@@ -64,10 +64,13 @@ pub(super) fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
 }
 
 /// Returns the node or Sentinel at a host that a server has named.
-pub(super) fn process_named(plan: &Plan, host: &str) -> Option<Party> {
+pub(super) fn process_named(plan: &Plan, host: &str) -> Option<InstanceId> {
     let addr = lookup(plan, host)?;
-    let sentinel = || plan.sentinel_listening(addr).map(Party::Sentinel);
-    plan.addresses.node(addr).map(Party::Node).or_else(sentinel)
+    let sentinel = || plan.sentinel_listening(addr).map(InstanceId::Sentinel);
+    plan.addresses
+        .node(addr)
+        .map(InstanceId::Node)
+        .or_else(sentinel)
 }
 
 /// Returns what listens at `to`, and whether it is a cluster bus port.

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 
 use rebound_engine::{Chooser, Duration, Time};
 use rebound_sim::real::{Launcher, ServerBuild, ServerError, Servers};
-use rebound_sim::scenario::{Plan, cut, shell_word};
+use rebound_sim::scenario::{Plan, shell_word, truncate};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::deployment::Deployment;
@@ -92,7 +92,7 @@ fn parse_version(line: &str) -> Option<(&'static str, &str)> {
 
 fn not_a_server(output: &str) -> String {
     let printed = match output.lines().next() {
-        Some(line) => format!("printed {:?}", cut(line, 200)),
+        Some(line) => format!("printed {:?}", truncate(line, 200)),
         None => "printed nothing".to_owned(),
     };
     format!("is not a Valkey or Redis server: with --version it {printed}")

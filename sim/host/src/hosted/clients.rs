@@ -5,15 +5,15 @@ use std::collections::VecDeque;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::client::ConnSlot;
-use rebound_sim::guests::RealServer;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::external_clients::RealServer;
 use rebound_sim::scenario::request::{request, value};
-use rebound_sim::sentinel::Party;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Belief, Command, CommandKind, ErrorKind, Execution, Gate, GateVerdict, Message, MessageId,
-    NodeId, Note, RedirectKind, ReplOp, Reply, Request, Role, Script, Tag, Value,
+    Command, CommandKind, ErrorKind, Execution, Gate, GateVerdict, Message, MessageId, NodeId,
+    RedirectKind, ReplOp, ReplicationStatus, Reply, Request, Role, Script, ServerEvent, Tag, Value,
 };
 
 use super::addresses;
@@ -70,8 +70,13 @@ impl ClientConnection {
             .count()
     }
 
-    fn gate(&self, request: Request, verdict: GateVerdict, belief: Belief) -> Note {
-        Note::Gate {
+    fn gate(
+        &self,
+        request: Request,
+        verdict: GateVerdict,
+        belief: ReplicationStatus,
+    ) -> ServerEvent {
+        ServerEvent::Gate {
             peer: self.client,
             number: request
                 .tag
@@ -144,14 +149,14 @@ pub(super) fn translate(
     plan: &Plan,
     kind: CommandKind,
     reply: &Resp,
-    belief: Belief,
+    belief: ReplicationStatus,
     context: &mut Context<'_>,
 ) -> Option<Reply> {
     let address = |host: &str, _| addresses::lookup(plan, host);
     if kind == CommandKind::ClusterSlots
         && let Some(table) = topology(reply, address)
     {
-        return Some(Reply::Topology(context.topologies.keep(table)));
+        return Some(Reply::Topology(context.topologies.intern(table)));
     }
     if let (CommandKind::MGet, Resp::Array(items)) = (kind, reply) {
         let values = items.iter().map(|item| {
@@ -160,7 +165,7 @@ pub(super) fn translate(
             };
             Value::Text(write_of(bytes))
         });
-        return Some(Reply::Elements(context.elements.keep(values)));
+        return Some(Reply::Elements(context.elements.store(values)));
     }
     answer(kind, reply, belief, address).ok().or_else(|| {
         // Clients act on an error's code, whatever text a version gives it.
@@ -187,7 +192,7 @@ fn pushed(plan: &Plan, frame: &Resp, context: &mut Context<'_>) -> Option<Option
             plan,
             CommandKind::Subscribe,
             frame,
-            Belief::default(),
+            ReplicationStatus::default(),
             context,
         )),
         _ => None,
@@ -224,8 +229,8 @@ fn verdict(reply: Reply) -> GateVerdict {
 #[derive(Default)]
 pub(super) struct TurnReplies {
     /// The server's state before and after the turn.
-    pub(super) beliefs: [Belief; 2],
-    pub(super) notes: Vec<Note>,
+    pub(super) beliefs: [ReplicationStatus; 2],
+    pub(super) notes: Vec<ServerEvent>,
     pub(super) count: u64,
     /// The number of postponed commands that have run.
     pub(super) released: u32,
@@ -234,7 +239,7 @@ pub(super) struct TurnReplies {
 impl TurnReplies {
     /// Returns the server's state when it made a reply. A node that was promoted in this turn can
     /// have refused a command only before that.
-    fn belief(&self, refused: bool) -> Belief {
+    fn belief(&self, refused: bool) -> ReplicationStatus {
         let [before, after] = self.beliefs;
         let promoted = (before.role, after.role) == (Role::Replica, Role::Primary);
         if promoted && refused { before } else { after }
@@ -345,8 +350,8 @@ impl Deployment {
             })
         };
         let node = match self.servers[owner(socket)].party {
-            Party::Node(node) => Some(node),
-            Party::Sentinel(_) => None,
+            InstanceId::Node(node) => Some(node),
+            InstanceId::Sentinel(_) => None,
         };
         let server = RealServer::new(node, &read_error);
         let relayed = (context.guests.as_mut())
@@ -389,7 +394,7 @@ impl Deployment {
         if let Some(process) = &mut server.process {
             process.open_writes -= usize::from(can_write(command));
         }
-        let Party::Node(node) = server.party else {
+        let InstanceId::Node(node) = server.party else {
             return Ok(reply);
         };
         replies.released += u32::from(std::mem::take(&mut connection.postponed));
@@ -410,7 +415,7 @@ impl Deployment {
             }
         } else if let (Command::Publish(channel), true) = (command, succeeded) {
             let message = pending.message;
-            replies.notes.push(Note::Published {
+            replies.notes.push(ServerEvent::Published {
                 peer,
                 channel,
                 message,
@@ -436,7 +441,7 @@ impl Deployment {
         if let (Execution::Again { changed }, Some(write)) =
             (self.ledger.execute(node, op), op.write())
         {
-            replies.notes.push(Note::Repeated {
+            replies.notes.push(ServerEvent::Repeated {
                 peer,
                 write,
                 changed,
@@ -450,7 +455,7 @@ impl Deployment {
         &mut self,
         node: NodeId,
         socket: FileId,
-        belief: Belief,
+        belief: ReplicationStatus,
     ) -> Option<Effect> {
         let connection = self.clients.get_mut(&socket)?;
         let request = (*connection.pending.front()?)?.request;

@@ -4,7 +4,7 @@ use rebound_engine::Duration;
 use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::request::{cluster_id, request};
 use rebound_sim::scenario::{MONITORED, Plan, SentinelPlan, ServerSetting};
-use rebound_sim::sentinel::{Party, SentinelId};
+use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{AddressBook, Config, NodeId, Persistence};
 
 use super::addresses::{self, bus_port};
@@ -47,7 +47,11 @@ pub(super) fn padding_bytes(plan: &Plan) -> Option<u64> {
 }
 
 /// Returns the name and the contents of each file with which a process first starts.
-pub(super) fn files(plan: &Plan, process: Party, binary: &Binary) -> Vec<(&'static str, String)> {
+pub(super) fn files(
+    plan: &Plan,
+    process: InstanceId,
+    binary: &Binary,
+) -> Vec<(&'static str, String)> {
     let address = addresses::of_process(plan, process);
     let mut lines = vec![
         format!("bind {}", address.ip()),
@@ -58,17 +62,17 @@ pub(super) fn files(plan: &Plan, process: Party, binary: &Binary) -> Vec<(&'stat
         // The test cancels threads, and Rebound does not simulate that.
         "crash-memcheck-enabled no".to_owned(),
     ];
-    if !binary.is_at_least(7, 0) && matches!(process, Party::Node(_)) {
+    if !binary.is_at_least(7, 0) && matches!(process, InstanceId::Node(_)) {
         // Later versions disable the command by default.
         lines.push("rename-command MODULE \"\"".to_owned());
     }
     let mut files = Vec::new();
     let own: &[ServerSetting] = match (process, &plan.sentinel) {
-        (Party::Node(node), _) => {
+        (InstanceId::Node(node), _) => {
             lines.extend(node_lines(plan, node, binary));
             files.extend(plan.cluster.as_ref().map(|cluster| {
                 let text = nodes_conf(plan, cluster, node, binary.is_at_least(7, 2), |other| {
-                    let address = addresses::of_process(plan, Party::Node(other));
+                    let address = addresses::of_process(plan, InstanceId::Node(other));
                     format!("{address}@{}", bus_port(address.port()))
                 });
                 ("nodes.conf", text)
@@ -78,11 +82,11 @@ pub(super) fn files(plan: &Plan, process: Party, binary: &Binary) -> Vec<(&'stat
                 .get(usize::from(node.0))
                 .map_or(&[], Vec::as_slice)
         }
-        (Party::Sentinel(id), Some(sentinels)) => {
+        (InstanceId::Sentinel(id), Some(sentinels)) => {
             lines.extend(sentinel_lines(plan, sentinels, id));
             &plan.real.sentinel_settings
         }
-        (Party::Sentinel(_), None) => &[],
+        (InstanceId::Sentinel(_), None) => &[],
     };
     lines.extend(own.iter().map(|(name, value)| format!("{name} {value}")));
     files.push((CONFIG_FILE, lines.join("\n") + "\n"));
@@ -153,7 +157,11 @@ fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<
         |name: &str, value: String| lines.push(format!("sentinel {name} {MONITORED} {value}"));
     set(
         "monitor",
-        format!("{} {}", at(Party::Node(sentinels.primary)), config.quorum),
+        format!(
+            "{} {}",
+            at(InstanceId::Node(sentinels.primary)),
+            config.quorum
+        ),
     );
     set(
         "down-after-milliseconds",
@@ -176,13 +184,13 @@ fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<
     if !sentinels.new {
         for (node, own) in (0..).map(NodeId).zip(&plan.nodes) {
             if own.replica_of == Some(sentinels.primary) {
-                set("known-replica", at(Party::Node(node)));
+                set("known-replica", at(InstanceId::Node(node)));
             }
         }
         for other in plan.sentinels().filter(|other| *other != id) {
             set(
                 "known-sentinel",
-                format!("{} {}", at(Party::Sentinel(other)), sentinel_id(other)),
+                format!("{} {}", at(InstanceId::Sentinel(other)), sentinel_id(other)),
             );
         }
     }

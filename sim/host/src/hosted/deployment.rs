@@ -5,13 +5,13 @@ use std::fs;
 use std::io;
 use std::sync::Arc;
 
-use rebound_engine::{Chooser, Duration, Odds, StreamId, Time};
-use rebound_net::{Closing, ConnectFailure, HostId};
+use rebound_engine::{Chooser, Duration, Probability, StreamId, Time};
+use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect, FinalState, Input, ServerError, Servers, SocketId};
 use rebound_sim::scenario::request::request;
 use rebound_sim::scenario::{MONITORED, Plan, no_such};
-use rebound_sim::sentinel::{Party, SentinelCommand, Way};
+use rebound_sim::sentinel::{FailoverMode, InstanceId, SentinelCommand};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, LinkState, Message};
 use rustix::io::Errno;
@@ -31,7 +31,7 @@ use crate::kernel::{FileId, Files};
 use crate::resp::encode;
 
 /// The probability that a delivery is split across two reads.
-const SPLIT_READ: Odds = Odds::per_million(10_000);
+const SPLIT_READ: Probability = Probability::per_million(10_000);
 
 /// The operating system resources of one run.
 struct Resources {
@@ -71,8 +71,11 @@ impl Deployment {
         plan: &Arc<Plan>,
         chooser: &mut Chooser,
     ) -> Deployment {
-        let nodes = plan.addresses.nodes().map(|(node, _)| Party::Node(node));
-        let parties = nodes.chain(plan.sentinels().map(Party::Sentinel));
+        let nodes = plan
+            .addresses
+            .nodes()
+            .map(|(node, _)| InstanceId::Node(node));
+        let parties = nodes.chain(plan.sentinels().map(InstanceId::Sentinel));
         let servers = parties.enumerate().map(|(index, party)| {
             let binary = binaries.for_process(&plan.names().party(party));
             HostedServer::new(plan, index, party, binary, chooser)
@@ -97,10 +100,10 @@ impl Deployment {
         }
     }
 
-    fn index(&self, process: Party) -> usize {
+    fn index(&self, process: InstanceId) -> usize {
         match process {
-            Party::Node(node) => usize::from(node.0),
-            Party::Sentinel(sentinel) => self.plan.nodes.len() + usize::from(sentinel.0),
+            InstanceId::Node(node) => usize::from(node.0),
+            InstanceId::Sentinel(sentinel) => self.plan.nodes.len() + usize::from(sentinel.0),
         }
     }
 
@@ -111,10 +114,10 @@ impl Deployment {
             self.servers[index].address.port(),
         );
         let bus = match party {
-            Party::Node(node) if self.plan.cluster.is_some() => {
+            InstanceId::Node(node) if self.plan.cluster.is_some() => {
                 Some((self.plan.bus_host(node), addresses::bus_port(port)))
             }
-            Party::Node(_) | Party::Sentinel(_) => None,
+            InstanceId::Node(_) | InstanceId::Sentinel(_) => None,
         };
         [(self.plan.names().party_host(party), port)]
             .into_iter()
@@ -178,7 +181,7 @@ impl Deployment {
                 .map(|(host, _)| Effect::Listen(host, true)),
         );
         let server = &mut self.servers[index];
-        if let (Party::Node(node), Some(process)) = (server.party, &mut server.process)
+        if let (InstanceId::Node(node), Some(process)) = (server.party, &mut server.process)
             && let Some(status) = std::mem::take(&mut process.monitor).status
         {
             let notes = process
@@ -313,7 +316,7 @@ impl Servers for Deployment {
         self.ids = TraceIds::new(&self.plan);
         for server in &mut self.servers {
             server.log += "--- The scenario starts here. ---\n";
-            if let (Party::Node(node), Some(process)) = (server.party, &server.process)
+            if let (InstanceId::Node(node), Some(process)) = (server.party, &server.process)
                 && let Some(status) = &process.monitor.status
             {
                 self.ids.replid(&status.replid, self.plan.root_of(node));
@@ -324,7 +327,7 @@ impl Servers for Deployment {
 
     fn handle(
         &mut self,
-        process: Party,
+        process: InstanceId,
         input: Input,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
@@ -349,8 +352,10 @@ impl Servers for Deployment {
             }
             Input::SentinelCommand(command) => {
                 let words: &[&str] = match command {
-                    SentinelCommand::Failover(Way::Classic) => &["SENTINEL", "FAILOVER", MONITORED],
-                    SentinelCommand::Failover(Way::Coordinated) => {
+                    SentinelCommand::Failover(FailoverMode::Classic) => {
+                        &["SENTINEL", "FAILOVER", MONITORED]
+                    }
+                    SentinelCommand::Failover(FailoverMode::Coordinated) => {
                         &["SENTINEL", "FAILOVER", MONITORED, "COORDINATED"]
                     }
                     SentinelCommand::Reset => &["SENTINEL", "RESET", MONITORED],
@@ -376,9 +381,9 @@ impl Servers for Deployment {
             Input::Closed(socket, how) => {
                 let socket = FileId(socket.0);
                 self.with_files(socket, |files| match how {
-                    Closing::Fin => files.finish(socket),
-                    Closing::Reset => files.fail(socket, Errno::CONNRESET),
-                    Closing::TimedOut => files.fail(socket, Errno::TIMEDOUT),
+                    CloseReason::Fin => files.finish(socket),
+                    CloseReason::Reset => files.fail(socket, Errno::CONNRESET),
+                    CloseReason::TimedOut => files.fail(socket, Errno::TIMEDOUT),
                 });
             }
             _ => {
@@ -420,12 +425,16 @@ impl Servers for Deployment {
         Some(socket.0.into())
     }
 
-    fn turn(&mut self, process: Party, context: &mut Context<'_>) -> Result<Duration, ServerError> {
+    fn turn(
+        &mut self,
+        process: InstanceId,
+        context: &mut Context<'_>,
+    ) -> Result<Duration, ServerError> {
         self.stop_if_due(context.now);
         self.run_turn(self.index(process), context)
     }
 
-    fn next_turn(&self, process: Party) -> Time {
+    fn next_turn(&self, process: InstanceId) -> Time {
         let running = self.servers[self.index(process)].process.as_ref();
         match running.map(|process| process.machine.next_turn()) {
             None | Some(Time::NEVER) => Time::NEVER,
@@ -433,10 +442,10 @@ impl Servers for Deployment {
         }
     }
 
-    fn kill(&mut self, process: Party) {
+    fn kill(&mut self, process: InstanceId) {
         let index = self.index(process);
         let observed: Option<(StateTracker, u64)> = self.servers[index].kill();
-        if let (Party::Node(node), Some((monitor, streamed))) = (process, observed) {
+        if let (InstanceId::Node(node), Some((monitor, streamed))) = (process, observed) {
             if monitor.belief().link == LinkState::Up {
                 self.ledger.stream(node, streamed);
             }

@@ -9,7 +9,9 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
-use rebound_sim::valkey::{AddressBook, Data, Dropped, Execution, NodeId, ReplOp, Replaced, Role};
+use rebound_sim::valkey::{
+    AddressBook, Dataset, DropCause, DroppedWrites, Execution, NodeId, ReplOp, Role,
+};
 
 use super::status::NodeStatus;
 
@@ -31,13 +33,13 @@ struct StreamPosition {
 struct NodeLedger {
     position: StreamPosition,
     /// The data at `position`, if the node is the one that appends to that history.
-    own_data: Option<Data>,
+    own_data: Option<Dataset>,
     replid: String,
     /// A lower bound of the node's offset.
     offset: u64,
     /// Whether the process has died and has not reported a status since.
     restarting: bool,
-    dropped: Vec<Dropped>,
+    dropped: Vec<DroppedWrites>,
 }
 
 /// The replication histories of a run, and each node's position in them.
@@ -74,8 +76,8 @@ impl WriteLedger {
     }
 
     /// Replays a prefix, leaving out the operations that `keep` rejects.
-    fn replay(&self, position: StreamPosition, keep: impl Fn(ReplOp) -> bool) -> Data {
-        let mut data = Data::default();
+    fn replay(&self, position: StreamPosition, keep: impl Fn(ReplOp) -> bool) -> Dataset {
+        let mut data = Dataset::default();
         for entry in self.histories[position.history][..position.len]
             .iter()
             .filter(|entry| keep(entry.op))
@@ -172,12 +174,12 @@ impl WriteLedger {
             (position.history != before.history || position.len < before.len).then(|| {
                 let of = status.primary.unwrap_or(AddressBook::of(node));
                 let how = if restarting {
-                    Replaced::ByRestart
+                    DropCause::ByRestart
                 } else {
-                    Replaced::BySnapshot { of }
+                    DropCause::BySnapshot { of }
                 };
                 let [old, new] = [before, position].map(|prefix| self.replay(prefix, |_| true));
-                Dropped::between(at, how, (old_offset, &old), (status.offset, &new))
+                DroppedWrites::between(at, how, (old_offset, &old), (status.offset, &new))
             });
         let account = self.account(node);
         account.dropped.extend(dropped.flatten());
@@ -199,7 +201,7 @@ impl WriteLedger {
         &mut self,
         node: NodeId,
         keep: impl Fn(ReplOp) -> bool,
-    ) -> (Data, Vec<Dropped>) {
+    ) -> (Dataset, Vec<DroppedWrites>) {
         let account = self.account(node);
         let (position, dropped) = (account.position, std::mem::take(&mut account.dropped));
         (self.replay(position, keep), dropped)
@@ -241,7 +243,7 @@ mod tests {
         ledger
     }
 
-    fn writes(ledger: &mut WriteLedger, node: NodeId) -> (Vec<u32>, Vec<Dropped>) {
+    fn writes(ledger: &mut WriteLedger, node: NodeId) -> (Vec<u32>, Vec<DroppedWrites>) {
         let (data, dropped) = ledger.close(node, |_| true);
         (
             (1..=3).filter(|write| data.has(WriteId(*write))).collect(),
@@ -262,7 +264,7 @@ mod tests {
         let (kept, dropped) = writes(&mut ledger, OLD);
         assert_eq!(kept, [1, 2]);
         assert!(
-            dropped[0].has(WriteId(3)) && matches!(dropped[0].how, Replaced::BySnapshot { .. })
+            dropped[0].has(WriteId(3)) && matches!(dropped[0].how, DropCause::BySnapshot { .. })
         );
     }
 

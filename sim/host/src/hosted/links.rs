@@ -10,7 +10,7 @@ use rebound_engine::Duration;
 use rebound_net::HostId;
 use rebound_sim::real::{Destination, Effect};
 use rebound_sim::scenario::{Trigger, TriggerMessage};
-use rebound_sim::sentinel::Party;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Command, FailoverState, Message, NodeId, Reply, Request, Tag};
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
@@ -129,14 +129,14 @@ impl Deployment {
             return self.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
         };
         let from = match party {
-            Party::Node(node) if on_bus => self.plan.bus_host(node),
-            Party::Node(_) | Party::Sentinel(_) => self.plan.names().party_host(party),
+            InstanceId::Node(node) if on_bus => self.plan.bus_host(node),
+            InstanceId::Node(_) | InstanceId::Sentinel(_) => self.plan.names().party_host(party),
         };
         // Other connections set `TCP_NODELAY` later, or send one message at a time.
         let nagle = on_bus && !nodelay;
         let link = PeerLink {
             origin: Some((from, nagle)),
-            in_handshake: !on_bus && matches!(party, Party::Node(_)),
+            in_handshake: !on_bus && matches!(party, InstanceId::Node(_)),
             ..PeerLink::default()
         };
         self.links.insert(socket, link);
@@ -222,7 +222,7 @@ impl Deployment {
                 len: segment.len() as u32,
                 sum: xxh3_64(segment) as u32,
             };
-            if let Party::Node(node) = server.party
+            if let InstanceId::Node(node) = server.party
                 && link.in_handshake
                 && let Some(described) = handshake_message(segment, node, &mut self.ids)
             {
@@ -259,7 +259,7 @@ impl Deployment {
         effects: &mut Vec<Effect>,
     ) -> Option<Vec<u8>> {
         let link = self.links.get_mut(&socket)?;
-        if let (Party::Node(node), Some(name)) =
+        if let (InstanceId::Node(node), Some(name)) =
             (self.servers[owner(socket)].party, link.pass(message))
         {
             effects.push(Effect::Trigger(Trigger::Receives(node, name)));

@@ -2,9 +2,9 @@
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
-use rebound_sim::sentinel::{Note as SentinelNote, Party, SentinelId};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::valkey::{
-    Addr, CannotFailOver, ClusterEvent, ElectionReset, FailoverEnd, HashSlot, ManualEnd,
+    Addr, CannotFailOver, ClusterEvent, ElectionReset, FailoverEnd, HashSlot, ManualFailoverEnd,
     MigrationFailure, MigrationStep, NodeId, Resync, SlotRange, VoteRefusal,
 };
 
@@ -204,7 +204,7 @@ fn cluster_event(plan: &Plan, me: NodeId, text: &str) -> Option<ClusterEvent> {
         ClusterEvent::ManualFailoverStarted { replica: me }
     } else if starts("Manual failover timed out") {
         ClusterEvent::ManualFailoverEnded {
-            how: ManualEnd::TimedOut,
+            how: ManualFailoverEnd::TimedOut,
         }
     } else if starts("Slot migration {") {
         let first = HashSlot(number_after(text, "slots: ")?.try_into().ok()?);
@@ -248,15 +248,15 @@ pub(super) fn sentinel_event(
     plan: &Plan,
     me: SentinelId,
     text: &str,
-) -> Option<(SentinelNote, Party)> {
+) -> Option<(SentinelEvent, InstanceId)> {
     let words: Vec<&str> = text.split(' ').collect();
-    let what = SentinelNote::events().find(|note| note.name() == words[0])?;
-    let about = if what == SentinelNote::VoteForLeader {
+    let what = SentinelEvent::events().find(|note| note.name() == words[0])?;
+    let about = if what == SentinelEvent::VoteForLeader {
         let index = words.get(1).and_then(|id| addresses::index_of_id(id));
-        (plan.sentinels().find(|id| Some(id.0.into()) == index)).map(Party::Sentinel)
+        (plan.sentinels().find(|id| Some(id.0.into()) == index)).map(InstanceId::Sentinel)
     } else {
         // `+switch-master name old-ip old-port new-ip new-port`, or `event type name ip port …`.
-        let index = if what == SentinelNote::SwitchPrimary {
+        let index = if what == SentinelEvent::SwitchPrimary {
             4
         } else {
             3
@@ -265,7 +265,7 @@ pub(super) fn sentinel_event(
             .get(index)
             .and_then(|host| addresses::process_named(plan, host))
     };
-    Some((what, about.unwrap_or(Party::Sentinel(me))))
+    Some((what, about.unwrap_or(InstanceId::Sentinel(me))))
 }
 
 /// Returns the reproducible essence of a crash report: its reason and the innermost functions.
@@ -377,7 +377,7 @@ mod tests {
         let event = sentinel_event(&plan(r#""sentinel": {}"#), SentinelId(0), text);
         assert_eq!(
             event,
-            Some((SentinelNote::SwitchPrimary, Party::Node(NodeId(1))))
+            Some((SentinelEvent::SwitchPrimary, InstanceId::Node(NodeId(1))))
         );
     }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
-    Addr, Belief, ClusterEvent, ClusterHealth, FailoverEnd, FailoverState, LoadedFrom, ManualEnd,
-    NodeId, Note, ProcessEvent, ReplId, Role,
+    Addr, ClusterEvent, ClusterHealth, FailoverEnd, FailoverState, LoadedFrom, ManualFailoverEnd,
+    NodeId, ProcessEvent, ReplId, ReplicationStatus, Role, ServerEvent,
 };
 
 use super::log::LogEvent;
@@ -37,7 +37,7 @@ impl TraceIds {
             return *known;
         }
         let made = self.replids.values().filter(|id| id.node() == node).count();
-        let id = ReplId::made(node, made as u32);
+        let id = ReplId::new(node, made as u32);
         self.replids.insert(text.to_owned(), id);
         id
     }
@@ -58,7 +58,7 @@ pub(super) struct StateTracker {
 }
 
 impl StateTracker {
-    pub(super) fn belief(&self) -> Belief {
+    pub(super) fn belief(&self) -> ReplicationStatus {
         self.status
             .as_ref()
             .map(|status| status.belief)
@@ -70,7 +70,7 @@ impl StateTracker {
     }
 
     /// Takes in a fact from the log, and returns its event if it is one by itself.
-    pub(super) fn read(&mut self, plan: &Plan, fact: LogEvent) -> Option<Note> {
+    pub(super) fn read(&mut self, plan: &Plan, fact: LogEvent) -> Option<ServerEvent> {
         match fact {
             LogEvent::Cluster(event) => {
                 if let ClusterEvent::ManualFailoverStarted { .. }
@@ -79,11 +79,11 @@ impl StateTracker {
                     self.in_manual_failover =
                         matches!(event, ClusterEvent::ManualFailoverStarted { .. });
                 }
-                return Some(Note::Cluster(event));
+                return Some(ServerEvent::Cluster(event));
             }
             LogEvent::Resync(how) => {
                 let peer = plan.node_host(self.syncing_replica.take()?);
-                return Some(Note::Resync { peer, how });
+                return Some(ServerEvent::Resync { peer, how });
             }
             LogEvent::FailoverRequested(target) => {
                 (self.failover_target, self.failover_reason) = (target, None);
@@ -102,7 +102,7 @@ impl StateTracker {
         me: NodeId,
         now: NodeStatus,
         ids: &mut TraceIds,
-    ) -> Vec<Note> {
+    ) -> Vec<ServerEvent> {
         let mut notes = Vec::new();
         let was_loading = std::mem::replace(&mut self.loading, now.loading);
         if now.loading {
@@ -112,7 +112,7 @@ impl StateTracker {
                 Some(_) => (LoadedFrom::Primary, config.snapshot_load),
             };
             notes.extend(
-                (!was_loading).then_some(Note::Process(ProcessEvent::Loads { from, takes })),
+                (!was_loading).then_some(ServerEvent::Process(ProcessEvent::Loads { from, takes })),
             );
             return notes;
         }
@@ -120,13 +120,15 @@ impl StateTracker {
         if let Some(view) = &now.cluster {
             let earlier = before.as_ref().and_then(|status| status.cluster.as_ref());
             let changes = earlier.map(|earlier| member_events(me, earlier, view, &now));
-            notes.extend(changes.into_iter().flatten().map(Note::Cluster));
-            notes.extend(self.health_event(view).map(Note::Cluster));
+            notes.extend(changes.into_iter().flatten().map(ServerEvent::Cluster));
+            notes.extend(self.health_event(view).map(ServerEvent::Cluster));
             let primary = view.members.get(&me).and_then(|myself| myself.primary);
             if let Some(formed_by) = primary.map(|primary| ids.shards[usize::from(primary.0)])
                 && std::mem::replace(&mut ids.shards[usize::from(me.0)], formed_by) != formed_by
             {
-                notes.push(Note::Cluster(ClusterEvent::ShardJoined { formed_by }));
+                notes.push(ServerEvent::Cluster(ClusterEvent::ShardJoined {
+                    formed_by,
+                }));
             }
         }
         let old_state = before.as_ref().map(|status| status.belief.failover);
@@ -140,7 +142,7 @@ impl StateTracker {
             )
         };
         if was_loading || before.as_ref().map(shown) != Some(shown(&now)) {
-            notes.push(Note::Role {
+            notes.push(ServerEvent::Role {
                 role: now.belief.role,
                 primary: now.primary,
                 link: now.belief.link,
@@ -153,8 +155,10 @@ impl StateTracker {
         if before.is_some_and(|status| status.primary != now.primary)
             && std::mem::take(&mut self.in_manual_failover)
         {
-            let how = ManualEnd::Over;
-            notes.push(Note::Cluster(ClusterEvent::ManualFailoverEnded { how }));
+            let how = ManualFailoverEnd::Over;
+            notes.push(ServerEvent::Cluster(ClusterEvent::ManualFailoverEnded {
+                how,
+            }));
         }
         self.status = Some(now);
         notes
@@ -171,14 +175,19 @@ impl StateTracker {
         (before != state).then_some(ClusterEvent::State { state })
     }
 
-    fn failover_notes(&mut self, before: FailoverState, now: &NodeStatus, notes: &mut Vec<Note>) {
+    fn failover_notes(
+        &mut self,
+        before: FailoverState,
+        now: &NodeStatus,
+        notes: &mut Vec<ServerEvent>,
+    ) {
         let state = now.belief.failover;
         if state == before {
             return;
         }
         // If the target has already caught up, both steps happen within one turn.
         if (before, state) == (FailoverState::NoFailover, FailoverState::InProgress) {
-            notes.push(Note::Failover {
+            notes.push(ServerEvent::Failover {
                 state: FailoverState::WaitForSync,
                 target: self.failover_target,
                 how: FailoverEnd::Underway,
@@ -192,7 +201,7 @@ impl StateTracker {
                 FailoverEnd::Underway
             }
         };
-        notes.push(Note::Failover {
+        notes.push(ServerEvent::Failover {
             state,
             target: self.failover_target,
             how: self.failover_reason.take().unwrap_or(usual),

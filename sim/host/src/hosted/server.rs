@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use rebound_engine::{Chooser, Duration, StreamId, StreamName};
 use rebound_sim::real::ServerError;
-use rebound_sim::scenario::{Plan, cut};
-use rebound_sim::sentinel::Party;
+use rebound_sim::scenario::{Plan, truncate};
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{CommandKind, Config, Persistence};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -73,7 +73,7 @@ pub(super) struct ServerProcess {
 
 /// A node or Sentinel.
 pub(super) struct HostedServer {
-    pub(super) party: Party,
+    pub(super) party: InstanceId,
     pub(super) name: String,
     pub(super) address: SocketAddrV4,
     pub(super) binary: Arc<Binary>,
@@ -96,7 +96,7 @@ impl HostedServer {
     pub(super) fn new(
         plan: &Plan,
         index: usize,
-        party: Party,
+        party: InstanceId,
         binary: Arc<Binary>,
         chooser: &mut Chooser,
     ) -> HostedServer {
@@ -114,8 +114,8 @@ impl HostedServer {
             address: addresses::of_process(plan, party),
             binary,
             config: match party {
-                Party::Node(node) => plan.nodes[usize::from(node.0)].config.clone(),
-                Party::Sentinel(_) => Config::default(),
+                InstanceId::Node(node) => plan.nodes[usize::from(node.0)].config.clone(),
+                InstanceId::Sentinel(_) => Config::default(),
             },
             streams,
             process: None,
@@ -181,8 +181,8 @@ impl HostedServer {
         let entropy = chooser.below(self.streams.boot, "entropy", 1 << 32);
         let seed = xxh3_64_with_seed(self.name.as_bytes(), entropy << 32 | u64::from(self.boots));
         let arguments: &[&str] = match self.party {
-            Party::Node(_) => &[CONFIG_FILE],
-            Party::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
+            InstanceId::Node(_) => &[CONFIG_FILE],
+            InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
         };
         let machine = Machine::boot(Boot {
             program: &self.binary.program,
@@ -234,7 +234,7 @@ impl HostedServer {
             .rev()
             .map(|raw| LogLine::parse(raw).text.trim());
         let mut last: Vec<String> = (texts.filter(|text| !text.is_empty()).take(4))
-            .map(|text| cut(text, 200).to_string())
+            .map(|text| truncate(text, 200).to_string())
             .collect();
         last.reverse();
         last.join(" | ")
@@ -264,7 +264,7 @@ impl HostedServer {
         {
             unwritable(cause)
         } else if let KernelError::NotHosted { output, .. } = error {
-            self.failure(&format!("{error}; it printed {:?}", cut(output, 400)))
+            self.failure(&format!("{error}; it printed {:?}", truncate(output, 400)))
         } else {
             self.failure_with_log(&error.to_string())
         }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
-    Addr, AddressBook, Belief, Claim, FailoverState, HASH_SLOTS, LinkState, NodeId, Role,
+    Addr, AddressBook, FailoverState, HASH_SLOTS, LinkState, NodeId, ReplicationStatus, Role,
+    SlotClaim,
 };
 
 use super::addresses;
@@ -28,7 +29,7 @@ pub(super) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
 /// The replication state of a node, and its view of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct NodeStatus {
-    pub(super) belief: Belief,
+    pub(super) belief: ReplicationStatus,
     pub(super) primary: Option<Addr>,
     pub(super) replid: String,
     pub(super) offset: u64,
@@ -138,7 +139,7 @@ impl NodeStatus {
         });
         let previous = field("master_replid2").zip(number("second_repl_offset"));
         Some(NodeStatus {
-            belief: Belief {
+            belief: ReplicationStatus {
                 role: if is_replica {
                     Role::Replica
                 } else {
@@ -165,9 +166,9 @@ impl NodeStatus {
     }
 
     /// Returns the slots and the epoch that node `me` claims, if it is in a cluster.
-    pub(super) fn claim(&self, me: NodeId) -> Option<Claim> {
+    pub(super) fn claim(&self, me: NodeId) -> Option<SlotClaim> {
         let myself = self.cluster.as_ref()?.members.get(&me)?;
-        Some(Claim {
+        Some(SlotClaim {
             slots: myself.slot_count() as u16,
             epoch: myself.epoch as u32,
         })

@@ -8,9 +8,9 @@
 use rebound_engine::Duration;
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Condition, Plan, Trigger};
-use rebound_sim::sentinel::{Note as SentinelNote, Party};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{CommandKind, ErrorKind, Note, ProcessEvent, Reply};
+use rebound_sim::valkey::{CommandKind, ErrorKind, ProcessEvent, Reply, ServerEvent};
 
 use super::addresses;
 use super::clients::{TurnReplies, translate};
@@ -184,7 +184,7 @@ impl Deployment {
                 }
                 (
                     Activity::Writing(super::config::CONFIG_FILE),
-                    Party::Sentinel(_),
+                    InstanceId::Sentinel(_),
                     Some(sentinels),
                 ) => delay + chooser.sample(disk, "disk", &sentinels.config.config_write),
                 _ => delay,
@@ -219,7 +219,7 @@ impl Deployment {
         turn: &mut DeferredOutput,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
-        let is_node = matches!(self.servers[index].party, Party::Node(_));
+        let is_node = matches!(self.servers[index].party, InstanceId::Node(_));
         let process = self.running(index);
         let (observer, operator) = (process.observer.socket(), process.operator.socket());
         match output {
@@ -292,25 +292,27 @@ impl Deployment {
         });
         let event = match server.party {
             _ if !line.is_notice || process.crash_report.is_some() => None,
-            Party::Node(node) => {
+            InstanceId::Node(node) => {
                 process.status_is_stale = true;
                 let fact = log::node_event(plan, node, line.text);
                 (fact.and_then(|fact| process.monitor.read(plan, fact)))
                     .map(|note| Event::Node(node, note))
             }
-            Party::Sentinel(by) => log::sentinel_event(plan, by, line.text).map(|(what, about)| {
-                let announced = line
-                    .text
-                    .strip_prefix("+new-epoch ")
-                    .and_then(|epoch| epoch.parse().ok());
-                process.epoch = announced.unwrap_or(process.epoch);
-                Event::Sentinel {
-                    by,
-                    what,
-                    about,
-                    epoch: process.epoch,
-                }
-            }),
+            InstanceId::Sentinel(by) => {
+                log::sentinel_event(plan, by, line.text).map(|(what, about)| {
+                    let announced = line
+                        .text
+                        .strip_prefix("+new-epoch ")
+                        .and_then(|epoch| epoch.parse().ok());
+                    process.epoch = announced.unwrap_or(process.epoch);
+                    Event::Sentinel {
+                        by,
+                        what,
+                        about,
+                        epoch: process.epoch,
+                    }
+                })
+            }
         };
         context.effects.extend(event.map(Effect::Record));
     }
@@ -326,7 +328,7 @@ impl Deployment {
         context: &mut Context<'_>,
     ) {
         let server = &mut self.servers[index];
-        let (Party::Node(node), Some(process)) = (server.party, &mut server.process) else {
+        let (InstanceId::Node(node), Some(process)) = (server.party, &mut server.process) else {
             return;
         };
         match query {
@@ -385,10 +387,10 @@ impl Deployment {
             })?;
         }
         self.update_ledger(index, turn, context);
-        let Party::Node(node) = self.servers[index].party else {
+        let InstanceId::Node(node) = self.servers[index].party else {
             return Ok(());
         };
-        let released = (replies.released > 0).then_some(Note::Released {
+        let released = (replies.released > 0).then_some(ServerEvent::Released {
             commands: replies.released,
         });
         let notes = released.into_iter().chain(replies.notes.drain(..));
@@ -408,7 +410,7 @@ impl Deployment {
 
     /// Tells the ledger of the turn's statuses.
     fn update_ledger(&mut self, index: usize, turn: &mut DeferredOutput, context: &Context<'_>) {
-        if let Party::Node(node) = self.servers[index].party {
+        if let InstanceId::Node(node) = self.servers[index].party {
             for status in turn.statuses.drain(..) {
                 self.ledger.observe(context.now, node, &status);
             }
@@ -488,7 +490,7 @@ impl Deployment {
             context.effects.push(Effect::Log { text, hashed: true });
         }
         let event = match (server.party, frame) {
-            (Party::Node(node), _) => {
+            (InstanceId::Node(node), _) => {
                 let claim = process
                     .monitor
                     .status
@@ -496,22 +498,22 @@ impl Deployment {
                     .and_then(|status| status.claim(node));
                 Some(Event::Node(
                     node,
-                    Note::Operator {
+                    ServerEvent::Operator {
                         command,
                         reply,
                         claim,
                     },
                 ))
             }
-            (Party::Sentinel(by), Resp::Error(error)) => {
+            (InstanceId::Sentinel(by), Resp::Error(error)) => {
                 let refusals = [
-                    SentinelNote::RefusedInProgress,
-                    SentinelNote::RefusedNoGoodReplica,
+                    SentinelEvent::RefusedInProgress,
+                    SentinelEvent::RefusedNoGoodReplica,
                 ];
-                let same_code = |note: &SentinelNote| {
+                let same_code = |note: &SentinelEvent| {
                     note.name()[1..].split(' ').next() == error.split(' ').next()
                 };
-                let (about, epoch) = (Party::Sentinel(by), process.epoch);
+                let (about, epoch) = (InstanceId::Sentinel(by), process.epoch);
                 (refusals.into_iter().find(same_code)).map(|what| Event::Sentinel {
                     by,
                     what,
@@ -519,7 +521,7 @@ impl Deployment {
                     epoch,
                 })
             }
-            (Party::Sentinel(_), _) => None,
+            (InstanceId::Sentinel(_), _) => None,
         };
         context.effects.extend(event.map(Effect::Record));
     }
@@ -562,8 +564,8 @@ impl Deployment {
             context
                 .effects
                 .push(Effect::Crashed(self.explain_crash(index, &what, report)));
-        } else if let Party::Node(node) = server.party {
-            let note = Note::Process(ProcessEvent::ShutsDown { lagging });
+        } else if let InstanceId::Node(node) = server.party {
+            let note = ServerEvent::Process(ProcessEvent::ShutsDown { lagging });
             context
                 .effects
                 .push(Effect::Record(Event::Node(node, note)));

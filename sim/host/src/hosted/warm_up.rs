@@ -8,9 +8,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::{Duration, Time};
-use rebound_net::{Closing, ConnectFailure};
+use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::real::{Context, Destination, Effect, Input, ServerError, Servers, SocketId};
-use rebound_sim::sentinel::Party;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{HASH_SLOTS, HashSlot, LinkState, NodeId, Persistence};
 
 use super::config;
@@ -277,7 +277,7 @@ impl WarmUp<'_, '_> {
             } else if let Effect::Close(socket) = effect
                 && let Some(peer) = self.peers.remove(&socket)
             {
-                self.deliver(peer, Input::Closed(peer, Closing::Fin))?;
+                self.deliver(peer, Input::Closed(peer, CloseReason::Fin))?;
             } else if let Effect::Crashed(why) = effect {
                 return Err(self.deployment.servers[index]
                     .failure(&format!("failed before the scenario's start: {why}")));
@@ -288,7 +288,7 @@ impl WarmUp<'_, '_> {
     }
 
     fn deliver(&mut self, socket: SocketId, input: Input) -> Result<(), ServerError> {
-        let process: Party = self.deployment.servers[owner(FileId(socket.0))].party;
+        let process: InstanceId = self.deployment.servers[owner(FileId(socket.0))].party;
         self.deployment.handle(process, input, self.context)
     }
 }

@@ -3,8 +3,8 @@
 use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::{
-    AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, Input, NodeId,
-    Payloads, Request, Server, Start, Tag, Turn,
+    AddressBook, Behaviour, Command, Config, ConnSlot, Effect, HostClock, Input, NodeId, Payloads,
+    RandomSource, Request, Server, StartMode, Tag, Turn,
 };
 
 pub const OLD: NodeId = NodeId(0);
@@ -16,7 +16,7 @@ pub fn behaviour() -> &'static Behaviour {
 /// A source of randomness that always returns zero.
 struct First;
 
-impl Chance for First {
+impl RandomSource for First {
     fn below(&mut self, _: &'static str, _: u64, _: DefaultChoice) -> u64 {
         0
     }
@@ -41,9 +41,9 @@ impl Machine {
         machine.config.maxclients = clients;
         let mut server = Server::new(OLD);
         server.reset(OLD);
-        let start = Start::Earlier {
+        let start = StartMode::Earlier {
             phase: Duration::millis(100),
-            clock: Clock::default(),
+            clock: HostClock::default(),
             in_turn: false,
         };
         machine.with_turn(|turn| server.boot(None, start, turn));

@@ -7,7 +7,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::redirects::Redirects;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientId, Note as ClientNote};
+use rebound_client::{ClientEvent as ClientNote, ClientId};
 use rebound_engine::Time;
 use rebound_scenario::results::{ChainHop, Redirection};
 use rebound_scenario::scenario::Plan;

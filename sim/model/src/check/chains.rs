@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use crate::trace::Event;
-use rebound_client::{ClientId, Note as ClientNote};
+use rebound_client::{ClientEvent as ClientNote, ClientId};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, Belief, CommandKind, NodeId, RedirectKind};
+use rebound_server::valkey::{Addr, CommandKind, NodeId, RedirectKind, ReplicationStatus};
 
 /// One redirect that a command received.
 #[derive(Copy, Clone, Debug)]
@@ -16,7 +16,7 @@ pub(crate) struct Hop {
     pub(super) to: Addr,
     pub(super) via: RedirectKind,
     pub(super) bounce: bool,
-    pub(super) belief: Belief,
+    pub(super) belief: ReplicationStatus,
 }
 
 impl Hop {

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientId, Note as ClientNote, WriteRange};
+use rebound_client::{ClientEvent as ClientNote, ClientId, WriteRange};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{CommandKind, NodeId, Note as NodeNote, WriteId};
+use rebound_server::valkey::{CommandKind, NodeId, ServerEvent as NodeNote, WriteId};
 
 /// One repeated execution of a write.
 #[derive(Copy, Clone, Debug)]

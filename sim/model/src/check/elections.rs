@@ -81,7 +81,7 @@ impl Elections<'_> {
             } = *what
                 && (to, under) == (node, epoch)
             {
-                refused.push(format!("{} ({})", self.plan.node_name(*by), why.in_words()));
+                refused.push(format!("{} ({})", self.plan.node_name(*by), why.describe()));
             }
         }
         let votes = count_votes(votes);
@@ -112,7 +112,7 @@ impl Elections<'_> {
         let mut planned = None;
         for (at, _, what) in own {
             if let ClusterEvent::CannotFailOver { why } = what {
-                return format!(" {name} did not start an election: {}.", why.in_words());
+                return format!(" {name} did not start an election: {}.", why.describe());
             }
             if let ClusterEvent::ElectionPlanned { delay, .. }
             | ClusterEvent::ElectionMoved { delay } = what

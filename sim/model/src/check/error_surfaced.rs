@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};

@@ -1,9 +1,9 @@
 //! The kinds of trace events to which checks subscribe.
 
 use crate::trace::Event;
-use rebound_client::Note as ClientNote;
+use rebound_client::ClientEvent as ClientNote;
 use rebound_net::TcpEvent;
-use rebound_server::valkey::{Message, Note as NodeNote};
+use rebound_server::valkey::{Message, ServerEvent as NodeNote};
 
 /// A class of trace events. Most events are `Delivered` or `Gate`, and few checks need those.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

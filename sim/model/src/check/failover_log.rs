@@ -12,9 +12,9 @@ use crate::check::shards::Shard;
 use crate::trace::Event;
 use rebound_scenario::results::{Cause, CheckId, FailoverEvent, FailoverEventKind as Kind};
 use rebound_scenario::scenario::Plan;
-use rebound_server::sentinel::{Note as SentinelNote, Party};
+use rebound_server::sentinel::{InstanceId, SentinelEvent};
 use rebound_server::valkey::{
-    ClusterEvent, CommandKind, FailoverEnd, ManualEnd, NodeId, Note, Reply, Role,
+    ClusterEvent, CommandKind, FailoverEnd, ManualFailoverEnd, NodeId, Reply, Role, ServerEvent,
 };
 
 /// The most events that one finding names.
@@ -57,10 +57,10 @@ impl Episode {
         }
         let has = |event: &FailoverEvent, note| matches!(event.kind, Kind::Sentinel(_, its) if its == note);
         let any_has = |note| self.events.iter().any(|event| has(event, note));
-        if has(&event, SentinelNote::ObjectivelyDown) {
-            self.events.retain(|event| !has(event, SentinelNote::Down));
-        } else if (has(&event, SentinelNote::Down) || has(&event, SentinelNote::TryFailover))
-            && (any_has(SentinelNote::ObjectivelyDown) || any_has(SentinelNote::TryFailover))
+        if has(&event, SentinelEvent::ObjectivelyDown) {
+            self.events.retain(|event| !has(event, SentinelEvent::Down));
+        } else if (has(&event, SentinelEvent::Down) || has(&event, SentinelEvent::TryFailover))
+            && (any_has(SentinelEvent::ObjectivelyDown) || any_has(SentinelEvent::TryFailover))
         {
             return;
         }
@@ -142,42 +142,42 @@ impl FailoverLog {
             return (self.role(node) == Some(Role::Primary)).then_some((node, Kind::Died));
         }
         match *event {
-            Event::Node(node, Note::Role { role, primary, .. }) => {
+            Event::Node(node, ServerEvent::Role { role, primary, .. }) => {
                 match (self.roles[usize::from(node.0)].replace(role)?, role) {
                     (Role::Replica, Role::Primary) => Some((node, Kind::Promoted)),
                     (Role::Primary, Role::Replica) => Some((node, Kind::Demoted(primary))),
                     (Role::Primary, Role::Primary) | (Role::Replica, Role::Replica) => None,
                 }
             }
-            Event::Node(node, Note::Operator { command, reply, .. }) => {
+            Event::Node(node, ServerEvent::Operator { command, reply, .. }) => {
                 let was_abort = self.aborted.take() == Some(node);
                 let changes_roles = command == CommandKind::ReplicaOf
                     || (command == CommandKind::Failover && !was_abort);
                 (changes_roles && reply == Reply::Ok).then_some((node, Kind::Command(command)))
             }
-            Event::Node(node, Note::Failover { how, .. }) => {
+            Event::Node(node, ServerEvent::Failover { how, .. }) => {
                 self.aborted = (how == FailoverEnd::Aborted).then_some(node);
                 self.aborted.map(|node| (node, Kind::FailoverAborted))
             }
-            Event::Node(node, Note::Cluster(what)) => self.classify_cluster(node, what),
+            Event::Node(node, ServerEvent::Cluster(what)) => self.classify_cluster(node, what),
             Event::Sentinel {
                 by,
                 what,
-                about: Party::Node(node),
+                about: InstanceId::Node(node),
                 ..
             } => {
-                if what == SentinelNote::SwitchPrimary {
+                if what == SentinelEvent::SwitchPrimary {
                     self.monitored = Some(node);
                 }
-                let is_relevant = (what == SentinelNote::Down && self.monitored == Some(node))
+                let is_relevant = (what == SentinelEvent::Down && self.monitored == Some(node))
                     || what.aborts_failover()
                     || matches!(
                         what,
-                        SentinelNote::ObjectivelyDown
-                            | SentinelNote::TryFailover
-                            | SentinelNote::Selected
-                            | SentinelNote::ConvertToReplica
-                            | SentinelNote::Reset
+                        SentinelEvent::ObjectivelyDown
+                            | SentinelEvent::TryFailover
+                            | SentinelEvent::Selected
+                            | SentinelEvent::ConvertToReplica
+                            | SentinelEvent::Reset
                     );
                 is_relevant.then_some((node, Kind::Sentinel(by, what)))
             }
@@ -203,7 +203,7 @@ impl FailoverLog {
                 Some((node, Kind::ManualFailover))
             }
             ClusterEvent::ManualFailoverEnded {
-                how: ManualEnd::TimedOut,
+                how: ManualFailoverEnd::TimedOut,
             } if is_replica => Some((node, Kind::ManualFailoverTimedOut)),
             ClusterEvent::ElectionWon { epoch } => Some((node, Kind::ElectionWon(epoch))),
             ClusterEvent::EpochTaken { epoch, .. } if is_replica => {
@@ -303,10 +303,10 @@ fn is_trigger(kind: Kind) -> bool {
             | Kind::ManualFailover
             | Kind::Sentinel(
                 _,
-                SentinelNote::Down
-                    | SentinelNote::ObjectivelyDown
-                    | SentinelNote::TryFailover
-                    | SentinelNote::Reset
+                SentinelEvent::Down
+                    | SentinelEvent::ObjectivelyDown
+                    | SentinelEvent::TryFailover
+                    | SentinelEvent::Reset
             )
     )
 }
@@ -318,7 +318,7 @@ fn is_late_report(episode: &Episode, event: FailoverEvent) -> bool {
         event.kind,
         Kind::Died
             | Kind::MarkedFailed(_)
-            | Kind::Sentinel(_, SentinelNote::Down | SentinelNote::ObjectivelyDown)
+            | Kind::Sentinel(_, SentinelEvent::Down | SentinelEvent::ObjectivelyDown)
     );
     let was_reported = episode.events.iter().any(|it| {
         it.node == event.node && matches!(it.kind, Kind::MarkedFailed(_) | Kind::Sentinel(..))

@@ -1,7 +1,9 @@
 //! The read and write history that `stale-read` and `linearizability` share, and its scope.
 
 use crate::trace::Event;
-use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
+use rebound_client::{
+    ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
+};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, Value};
@@ -30,7 +32,7 @@ pub(super) enum HistoryEvent {
     Served {
         writes: WriteRange,
         from: Addr,
-        saw: Saw,
+        saw: ReadResult,
     },
 }
 
@@ -67,14 +69,14 @@ impl HistoryEvent {
                     ..
                 },
             ) => Some(match saw {
-                Saw::Value(value) if kind == CommandKind::Get => HistoryEvent::Read {
+                ReadResult::Value(value) if kind == CommandKind::Get => HistoryEvent::Read {
                     command: (client, command, kind),
                     from,
                     key,
                     value,
                     issued: Time(now.0 - took.0),
                 },
-                Saw::Value(_) | Saw::Nothing | Saw::Elements(_) => {
+                ReadResult::Value(_) | ReadResult::Nothing | ReadResult::Elements(_) => {
                     HistoryEvent::Served { writes, from, saw }
                 }
             }),

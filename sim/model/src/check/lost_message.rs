@@ -11,10 +11,10 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_engine::{Duration, Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, Note as NodeNote};
+use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, ServerEvent as NodeNote};
 
 /// A `PUBLISH` that a node accepted.
 #[derive(Copy, Clone, Debug)]
@@ -247,7 +247,7 @@ mod tests {
     use super::*;
     use crate::check::testing::served;
     use crate::check::{CheckId, Checks};
-    use rebound_client::{Saw, WriteRange};
+    use rebound_client::{ReadResult, WriteRange};
 
     fn at(millis: u64) -> Time {
         Time::ZERO + Duration::millis(millis)
@@ -256,7 +256,7 @@ mod tests {
     fn subscribed(millis: u64) -> (Time, Event) {
         let kind = CommandKind::Subscribe;
         let now = at(millis);
-        let event = served(kind, 0, now, now, WriteRange::NONE, 3, Saw::Nothing);
+        let event = served(kind, 0, now, now, WriteRange::NONE, 3, ReadResult::Nothing);
         (now, event)
     }
 

@@ -10,7 +10,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::write_provenance::WriteProvenance;
 use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange};
+use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, NodeId, Value, WriteId};
@@ -65,7 +65,7 @@ impl Check for LostWrite {
             // A pop that found nothing wrote nothing.
             && kind != CommandKind::BlPop
             // Neither did a DEL of a key that was not there.
-            && (kind != CommandKind::Del || saw != Saw::Value(Value::Number(0)))
+            && (kind != CommandKind::Del || saw != ReadResult::Value(Value::Number(0)))
         {
             let command = (client, command, kind);
             self.acknowledged.push(AcknowledgedCommand {

@@ -71,13 +71,13 @@ use self::two_primaries::TwoPrimaries;
 use self::undone_migration::UndoneMigration;
 use self::unvoted_election::UnvotedElection;
 use crate::trace::Event;
-use rebound_client::{ClientId, Waits};
+use rebound_client::{ClientId, WaitReason};
 use rebound_engine::Time;
 use rebound_scenario::results::{
     Cause, CauseCount, Causes, ChainHop, CheckId, FailoverEvent, Finding,
 };
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{CommandKind, Data, Dropped, NodeId};
+use rebound_server::valkey::{CommandKind, Dataset, DroppedWrites, NodeId};
 
 /// A finding with typed fields, before it is formatted for a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -266,7 +266,7 @@ pub struct UnfinishedCommand {
     /// The time at which it was issued.
     pub issued_at: Time,
     /// The event that it waits for, or `None` if it has ended since.
-    pub waits: Option<Waits>,
+    pub waits: Option<WaitReason>,
     /// `waits` as a phrase that follows "it".
     pub reason: String,
 }
@@ -274,9 +274,9 @@ pub struct UnfinishedCommand {
 /// The state of a node at the end of a run.
 pub struct NodeAtEnd<'a> {
     /// Its dataset. For a dead process, the dataset at its death.
-    pub data: &'a Data,
+    pub data: &'a Dataset,
     /// The data that it discarded during the run.
-    pub dropped: &'a [Dropped],
+    pub dropped: &'a [DroppedWrites],
     /// `true` if it is a primary.
     pub is_primary: bool,
     /// `true` if its process is running.

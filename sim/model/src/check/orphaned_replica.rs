@@ -11,7 +11,7 @@ use crate::check::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, LinkState, NodeId, Note};
+use rebound_server::valkey::{Addr, LinkState, NodeId, ServerEvent};
 
 /// A replica's link to its primary.
 #[derive(Copy, Clone, Debug)]
@@ -53,7 +53,7 @@ impl Check for OrphanedReplica {
         }
         if let Some((node, Availability::Gone)) = Availability::after(event) {
             self.links[usize::from(node.0)] = None;
-        } else if let Event::Node(node, Note::Role { primary, link, .. }) = *event {
+        } else if let Event::Node(node, ServerEvent::Role { primary, link, .. }) = *event {
             let slot = &mut self.links[usize::from(node.0)];
             let before = slot.filter(|before| Some(before.primary) == primary);
             let down_since = before.and_then(|before| before.down_since).unwrap_or(now);
@@ -98,7 +98,7 @@ impl OrphanedReplica {
         let upstream = self.plan.addresses.node(link.primary);
         let dead_since = match upstream {
             Some(node) if state.primaries.of(node) == Availability::Gone => last_change(node),
-            None if self.plan.led_at(link.primary).is_none() => Some(link.since),
+            None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };
         let (cause, since, why) = if let Some(dead_since) = dead_since {

@@ -4,7 +4,7 @@ use super::shards::{Shard, Shards};
 use crate::trace::{Event, FaultKind};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Note as NodeNote, Role};
+use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Role, ServerEvent as NodeNote};
 
 /// A node's role, or the fact that it is down.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

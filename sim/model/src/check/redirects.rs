@@ -187,8 +187,9 @@ impl<'a> Redirects<'a> {
     /// Finds a redirect to a name that led the client back to the same node.
     fn redirect_to_own_name(&self) -> Option<&'a Hop> {
         let mut pairs = self.hops.windows(2);
-        let pair = pairs
-            .find(|pair| pair[0].from == pair[1].from && self.plan.led_at(pair[0].to).is_some());
+        let pair = pairs.find(|pair| {
+            pair[0].from == pair[1].from && self.plan.dns_name_at(pair[0].to).is_some()
+        });
         pair.map(|pair| &pair[0])
     }
 

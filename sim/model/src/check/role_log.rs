@@ -3,7 +3,7 @@
 use super::primaries::Availability;
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
-use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, Note as NodeNote};
+use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, ServerEvent as NodeNote};
 
 /// The state that a node entered.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
+use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
 
 /// A shard's number: the index of its first primary. All standalone servers form one shard.
 pub type Shard = usize;

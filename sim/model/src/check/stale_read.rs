@@ -9,14 +9,14 @@ use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    Belief, CommandKind, GateVerdict, NodeId, Note as NodeNote, Role, Value,
+    CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent as NodeNote, Value,
 };
 
 pub(super) struct StaleRead {
     plan: Arc<Plan>,
     detector: StaleReadDetector,
     /// Indexed by client: the node that admitted its last read, and that node's replication status.
-    served_by: Vec<Option<(NodeId, Belief)>>,
+    served_by: Vec<Option<(NodeId, ReplicationStatus)>>,
 }
 
 impl Check for StaleRead {
@@ -100,7 +100,7 @@ impl StaleRead {
 
     /// Returns the replication status of the node that replied. A node admits and answers a read in
     /// the same turn, so the status at the gate applies.
-    fn belief(&self, stale: &StaleValue) -> Option<Belief> {
+    fn belief(&self, stale: &StaleValue) -> Option<ReplicationStatus> {
         let (served_by, belief) = self.served_by[stale.command.0.0 as usize]?;
         (Some(served_by) == self.plan.addresses.node(stale.from)).then_some(belief)
     }

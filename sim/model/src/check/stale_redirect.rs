@@ -6,7 +6,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::primaries::Availability;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
-use rebound_client::Note as ClientNote;
+use rebound_client::ClientEvent as ClientNote;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 
@@ -52,7 +52,7 @@ impl Check for StaleRedirect {
             return;
         };
         // The event does not say to which node a DNS name resolves.
-        if self.plan.led_at(to).is_some() {
+        if self.plan.dns_name_at(to).is_some() {
             return;
         }
         let target = self.plan.addresses.node(to);
@@ -101,7 +101,7 @@ mod tests {
     use rebound_client::ClientId;
     use rebound_engine::Duration;
     use rebound_server::valkey::{
-        Addr, Belief, CommandKind, FailoverState, LinkState, NodeId, RedirectKind, Role,
+        Addr, CommandKind, FailoverState, LinkState, NodeId, RedirectKind, ReplicationStatus, Role,
     };
 
     fn hop(to: Addr) -> Record {
@@ -117,7 +117,7 @@ mod tests {
                     via: RedirectKind::Redirect,
                     hops: 1,
                     bounce: false,
-                    belief: Belief {
+                    belief: ReplicationStatus {
                         role: Role::Replica,
                         failover: FailoverState::InProgress,
                         link: LinkState::Down,

@@ -10,7 +10,7 @@ use crate::trace::Event;
 use rebound_client::{WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, Value, WriteId, Writes};
+use rebound_server::valkey::{Addr, Value, WriteEffect, WriteId};
 
 /// One write of the run. Its [`WriteId`] is its index.
 #[derive(Copy, Clone, Debug)]
@@ -154,7 +154,7 @@ impl StaleReadDetector {
                 command,
                 key,
             });
-            if command.2.writes() == Writes::Removes {
+            if command.2.writes() == WriteEffect::Removes {
                 self.key(key).removals_open += 1;
             }
         }
@@ -175,7 +175,7 @@ impl StaleReadDetector {
             let index = self.acknowledged.len() as u32;
             let state = self.key(key);
             let before = std::mem::replace(&mut state.latest, index);
-            if kind.writes() == Writes::Removes {
+            if kind.writes() == WriteEffect::Removes {
                 state.removals_open -= 1;
                 state.removed = Some(now);
             }

@@ -6,7 +6,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::role_log::Transition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientId, Note as ClientNote, Waits};
+use rebound_client::{ClientEvent as ClientNote, ClientId, WaitReason};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::CommandKind;
@@ -95,14 +95,16 @@ impl Check for StuckClient {
     }
 }
 
-fn cause(waits: Option<Waits>) -> Cause {
+fn cause(waits: Option<WaitReason>) -> Cause {
     match waits {
         None => Cause::EndedLate,
-        Some(Waits::Reply(_)) => Cause::NoReply,
-        Some(Waits::Element(_)) => Cause::NoElement,
-        Some(Waits::Connection(_) | Waits::Redial { .. }) => Cause::NoConnection,
-        Some(Waits::Turn(_) | Waits::Redirect { .. } | Waits::Retry { .. }) => Cause::NotSent,
-        Some(Waits::Primary | Waits::Topology) => Cause::NoServerKnown,
+        Some(WaitReason::Reply(_)) => Cause::NoReply,
+        Some(WaitReason::Element(_)) => Cause::NoElement,
+        Some(WaitReason::Connection(_) | WaitReason::Redial { .. }) => Cause::NoConnection,
+        Some(WaitReason::Turn(_) | WaitReason::Redirect { .. } | WaitReason::Retry { .. }) => {
+            Cause::NotSent
+        }
+        Some(WaitReason::Primary | WaitReason::Topology) => Cause::NoServerKnown,
     }
 }
 

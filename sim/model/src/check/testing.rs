@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use crate::trace::{Event, FaultKind, Record};
-use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
+use rebound_client::{
+    ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
+};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::scenario::{Plan, parse};
 use rebound_server::valkey::{
-    Addr, Belief, ClusterEvent, CommandKind, FailoverState, GateVerdict, LinkState, NodeId,
-    Note as NodeNote, ReplId, Role, Value, WriteId,
+    Addr, ClusterEvent, CommandKind, FailoverState, GateVerdict, LinkState, NodeId, ReplId,
+    ReplicationStatus, Role, ServerEvent as NodeNote, Value, WriteId,
 };
 
 /// A plan with the nodes `old` and `new` (a replica), one client and these checks.
@@ -74,7 +76,7 @@ pub(super) fn gate(node: u16, verdict: GateVerdict) -> Event {
             number: Some(0),
             command: CommandKind::Get,
             verdict,
-            belief: Belief {
+            belief: ReplicationStatus {
                 role: Role::Replica,
                 failover: FailoverState::InProgress,
                 link: LinkState::Down,
@@ -123,7 +125,7 @@ pub(super) fn write(
     let end = ended.map(|at| {
         (
             at,
-            served(kind, number, issued, at, writes, key, Saw::Nothing),
+            served(kind, number, issued, at, writes, key, ReadResult::Nothing),
         )
     });
     [Some((issued, begin)), end].into_iter().flatten().collect()
@@ -135,7 +137,7 @@ pub(super) fn read(key: u32, value: Value, issued: Time, ended: Time) -> Event {
         first: WriteId::NONE,
         count: 0,
     };
-    let saw = Saw::Value(value);
+    let saw = ReadResult::Value(value);
     served(CommandKind::Get, 99, issued, ended, nothing, key, saw)
 }
 
@@ -147,7 +149,7 @@ pub(super) fn served(
     ended: Time,
     writes: WriteRange,
     key: u32,
-    saw: Saw,
+    saw: ReadResult,
 ) -> Event {
     Event::Client(
         ClientId(0),

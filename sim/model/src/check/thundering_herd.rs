@@ -8,7 +8,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{NodeId, Note as NodeNote};
+use rebound_server::valkey::{NodeId, ServerEvent as NodeNote};
 
 pub(super) struct ThunderingHerd {
     plan: Arc<Plan>,

@@ -7,7 +7,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
+use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
 
 /// The way in which a node obtained a config epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use super::primaries::Availability;
 use super::prose::join_with_and;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{CommandOutcome, Note as ClientNote};
+use rebound_client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::NodeId;

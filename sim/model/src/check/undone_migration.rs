@@ -8,7 +8,7 @@ use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    ClusterEvent, Command, MigrationStep, NodeId, Note as NodeNote, SetSlot, SlotRange,
+    ClusterEvent, Command, MigrationStep, NodeId, ServerEvent as NodeNote, SetSlot, SlotRange,
 };
 
 /// A completed migration, as its target reported it.

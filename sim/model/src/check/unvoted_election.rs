@@ -8,7 +8,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
+use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
 
 pub(super) struct UnvotedElection {
     plan: Arc<Plan>,

@@ -5,7 +5,7 @@ use super::role_log::Transition;
 use super::{Cause, CheckState, NodeAtEnd, RunEnd};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Dropped, NodeId, Replaced, WriteId};
+use rebound_server::valkey::{DropCause, DroppedWrites, NodeId, WriteId};
 
 /// A lost write, with the state needed to trace it through the nodes of its shard.
 pub(super) struct WriteProvenance<'a> {
@@ -21,7 +21,7 @@ pub(super) struct WriteProvenance<'a> {
 /// The fate of the write on one node.
 enum WriteFate<'a> {
     /// The node discarded the dataset that contained it.
-    Dropped(&'a Dropped),
+    Dropped(&'a DroppedWrites),
     /// The node died with it, and has not restarted.
     Died,
     /// The node still has it, but is a replica.
@@ -37,9 +37,9 @@ impl WriteProvenance<'_> {
     pub(super) fn cause(&self) -> Cause {
         match self.facts().min_by_key(|(at, _, _)| *at) {
             Some((_, _, WriteFate::Dropped(dropped))) => match dropped.how {
-                Replaced::BySnapshot { .. } => Cause::Snapshot,
-                Replaced::ByRestart => Cause::Restart,
-                Replaced::WithSlots => Cause::OtherShard,
+                DropCause::BySnapshot { .. } => Cause::Snapshot,
+                DropCause::ByRestart => Cause::Restart,
+                DropCause::WithSlots => Cause::OtherShard,
             },
             Some((_, _, WriteFate::Died)) => Cause::Crash,
             Some((_, _, WriteFate::NeverHad)) => Cause::TwoHistories,
@@ -111,8 +111,8 @@ impl WriteProvenance<'_> {
         }
     }
 
-    fn dropped(&self, name: &str, dropped: &Dropped) -> String {
-        let Dropped {
+    fn dropped(&self, name: &str, dropped: &DroppedWrites) -> String {
+        let DroppedWrites {
             at,
             how,
             before,
@@ -120,12 +120,12 @@ impl WriteProvenance<'_> {
             ..
         } = dropped;
         let how = match how {
-            Replaced::BySnapshot { of } => {
+            DropCause::BySnapshot { of } => {
                 let of = self.plan.names().listener(*of);
                 format!("in a full resync from {of}")
             }
-            Replaced::ByRestart => "when it restarted from disk".to_owned(),
-            Replaced::WithSlots => {
+            DropCause::ByRestart => "when it restarted from disk".to_owned(),
+            DropCause::WithSlots => {
                 return format!(
                     "{name} deleted it at {at}, because the slot belonged to another shard"
                 );

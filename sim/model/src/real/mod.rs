@@ -22,10 +22,12 @@ use rebound_engine::{Chooser, Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId};
 
 use crate::trace::Event;
-use rebound_scenario::guests::Guests;
+use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
-use rebound_server::sentinel::{Party, SentinelCommand};
-use rebound_server::valkey::{Addr, Command, Data, Dropped, ElementLog, Message, Topologies};
+use rebound_server::sentinel::{InstanceId, SentinelCommand};
+use rebound_server::valkey::{
+    Addr, Command, Dataset, DroppedWrites, ElementLog, Message, Topologies,
+};
 
 /// Returns the IP address by which real servers know an entry of the plan's address book.
 ///
@@ -88,7 +90,7 @@ pub trait Servers: Send {
     /// If a process cannot be started.
     fn handle(
         &mut self,
-        process: Party,
+        process: InstanceId,
         input: Input,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError>;
@@ -101,13 +103,17 @@ pub trait Servers: Send {
     ///
     /// # Errors
     /// If the process does something that cannot be simulated.
-    fn turn(&mut self, process: Party, context: &mut Context<'_>) -> Result<Duration, ServerError>;
+    fn turn(
+        &mut self,
+        process: InstanceId,
+        context: &mut Context<'_>,
+    ) -> Result<Duration, ServerError>;
 
     /// Returns when a process needs its next turn. The time may be in the past.
-    fn next_turn(&self, process: Party) -> Time;
+    fn next_turn(&self, process: InstanceId) -> Time;
 
     /// Kills a process without giving it a chance to react.
-    fn kill(&mut self, process: Party);
+    fn kill(&mut self, process: InstanceId);
 
     /// Inspects the nodes, in their order, and then stops all processes.
     ///
@@ -139,7 +145,7 @@ pub struct Context<'a> {
     /// The tables of `CLUSTER SLOTS` replies.
     pub topologies: &'a mut Topologies,
     /// The real clients, if they take the place of the scenario's.
-    pub guests: Option<&'a mut dyn Guests>,
+    pub guests: Option<&'a mut dyn ExternalClients>,
     /// The effects to carry out, in order.
     pub effects: &'a mut Vec<Effect>,
 }
@@ -200,7 +206,7 @@ pub enum Effect {
     /// Close a connection or abandon an attempt.
     Close(SocketId),
     /// Ask another process again for its next turn.
-    Wake(Party),
+    Wake(InstanceId),
     /// Add an event to the trace.
     Record(Event),
     /// Add a line of the server's log to the trace.
@@ -223,9 +229,9 @@ pub enum Effect {
 #[non_exhaustive]
 pub struct FinalState {
     /// The writes that it has, or had when it died.
-    pub data: Data,
+    pub data: Dataset,
     /// The writes that it has discarded.
-    pub dropped: Vec<Dropped>,
+    pub dropped: Vec<DroppedWrites>,
     /// `true` if it is a primary.
     pub is_primary: bool,
 }

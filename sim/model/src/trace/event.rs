@@ -53,17 +53,17 @@ pub enum Event {
     /// An event of the network.
     Net(rebound_net::TcpEvent<Message>),
     /// An event of a server.
-    Node(NodeId, valkey::Note),
+    Node(NodeId, valkey::ServerEvent),
     /// An event of a client.
-    Client(ClientId, client::Note),
+    Client(ClientId, client::ClientEvent),
     /// An event of a Sentinel.
     Sentinel {
         /// The Sentinel that reports it.
         by: SentinelId,
         /// The kind of event.
-        what: sentinel::Note,
+        what: sentinel::SentinelEvent,
         /// The node or Sentinel that it concerns.
-        about: sentinel::Party,
+        about: sentinel::InstanceId,
         /// The reporting Sentinel's `current_epoch`.
         epoch: u32,
     },

@@ -57,13 +57,13 @@ impl TraceHash {
 
     /// Equivalent to `absorb` of an [`Event::Node`], without building one.
     #[inline(always)]
-    pub(crate) fn absorb_node(&mut self, at: Time, id: NodeId, note: &valkey::Note) {
+    pub(crate) fn absorb_node(&mut self, at: Time, id: NodeId, note: &valkey::ServerEvent) {
         self.absorb_parts(at, &1_u8, &id, note);
     }
 
     /// Equivalent to `absorb` of an [`Event::Client`], without building one.
     #[inline(always)]
-    pub(crate) fn absorb_client(&mut self, at: Time, id: ClientId, note: &client::Note) {
+    pub(crate) fn absorb_client(&mut self, at: Time, id: ClientId, note: &client::ClientEvent) {
         self.absorb_parts(at, &2_u8, &id, note);
     }
 
@@ -109,7 +109,7 @@ mod tests {
 
     use super::*;
     use crate::trace::Record;
-    use rebound_client::{ClientId, Note as ClientNote, WriteRange, WrittenKeys};
+    use rebound_client::{ClientEvent as ClientNote, ClientId, WriteRange, WrittenKeys};
     use rebound_engine::Chooser;
     use rebound_server::valkey::CommandKind;
 

@@ -7,7 +7,9 @@ use super::nodes::NodeProcess;
 use super::{ActiveRun, Scheduler};
 use rebound_engine::{Chooser, DefaultChoice, StreamId, Time};
 use rebound_net::{ConnId, HostId, Side, TcpEvent};
-use rebound_server::valkey::{BusInput, BusMessage, Chance, Input, Message, NodeId, Way};
+use rebound_server::valkey::{
+    BusDirection, BusInput, BusMessage, Input, Message, NodeId, RandomSource,
+};
 
 /// A node's cluster bus connections.
 pub(super) struct BusLinks {
@@ -33,10 +35,10 @@ impl BusLinks {
         self.accepted.fill(None);
     }
 
-    fn link_mut(&mut self, peer: NodeId, way: Way) -> &mut Option<ConnId> {
+    fn link_mut(&mut self, peer: NodeId, way: BusDirection) -> &mut Option<ConnId> {
         let conns = match way {
-            Way::Out => &mut self.out,
-            Way::In => &mut self.accepted,
+            BusDirection::Out => &mut self.out,
+            BusDirection::In => &mut self.accepted,
         };
         &mut conns[usize::from(peer.0)]
     }
@@ -58,7 +60,7 @@ impl<'a> NodeRandom<'a> {
     }
 }
 
-impl Chance for NodeRandom<'_> {
+impl RandomSource for NodeRandom<'_> {
     fn below(&mut self, topic: &'static str, n: u64, default: DefaultChoice) -> u64 {
         self.chooser.one_of(self.stream, topic, n, default)
     }
@@ -73,17 +75,17 @@ pub(super) enum BusEvent {
     Closed,
 }
 
-fn way_of(side: Side) -> Way {
+fn way_of(side: Side) -> BusDirection {
     match side {
-        Side::Initiator => Way::Out,
-        Side::Acceptor => Way::In,
+        Side::Initiator => BusDirection::Out,
+        Side::Acceptor => BusDirection::In,
     }
 }
 
-fn side_of(way: Way) -> Side {
+fn side_of(way: BusDirection) -> Side {
     match way {
-        Way::Out => Side::Initiator,
-        Way::In => Side::Acceptor,
+        BusDirection::Out => Side::Initiator,
+        BusDirection::In => Side::Acceptor,
     }
 }
 
@@ -114,7 +116,7 @@ impl ActiveRun<'_> {
         let conn = self.state.net.connect(sched, at, from, to, 0);
         self.state.net.clear_nodelay(conn);
         if let Some(bus) = self.bus(id) {
-            *bus.link_mut(peer, Way::Out) = Some(conn);
+            *bus.link_mut(peer, BusDirection::Out) = Some(conn);
         }
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
@@ -124,7 +126,7 @@ impl ActiveRun<'_> {
     pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, sched: &mut Scheduler) {
         let peer = self.bus_peer(conn, Side::Acceptor);
         let Some(bus) = self.bus(id) else { return };
-        if let Some(old) = bus.link_mut(peer, Way::In).replace(conn) {
+        if let Some(old) = bus.link_mut(peer, BusDirection::In).replace(conn) {
             let now = sched.now();
             self.state.net.close(sched, now, old, Side::Acceptor);
         }
@@ -133,7 +135,7 @@ impl ActiveRun<'_> {
     pub(super) fn bus_sends(
         &mut self,
         id: NodeId,
-        (peer, way): (NodeId, Way),
+        (peer, way): (NodeId, BusDirection),
         message: BusMessage,
         at: Time,
         sched: &mut Scheduler,
@@ -148,7 +150,7 @@ impl ActiveRun<'_> {
     pub(super) fn bus_closes(
         &mut self,
         id: NodeId,
-        (peer, way): (NodeId, Way),
+        (peer, way): (NodeId, BusDirection),
         at: Time,
         sched: &mut Scheduler,
     ) {

@@ -15,12 +15,12 @@ use super::Time;
 use super::blocking_pops::BlockingPops;
 use super::outages::{OutageScope, Outages};
 use crate::trace::FaultKind;
-use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
+use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome, PendingCommand};
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{GroupTally, ServiceKind};
 use rebound_scenario::scenario::{ClientGroup, Plan};
-use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
+use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, ServerEvent as NodeNote};
 
 /// The round trips of a healthy client's first command: TCP handshake, client handshake, discovery
 /// of the primary, and the command itself.
@@ -312,7 +312,7 @@ impl ClientMetrics {
         &mut self,
         client: ClientId,
         now: Time,
-        unfinished: impl Iterator<Item = Pending>,
+        unfinished: impl Iterator<Item = PendingCommand>,
     ) {
         let summary = self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];

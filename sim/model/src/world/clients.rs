@@ -171,7 +171,7 @@ impl ActiveRun<'_> {
         set_slot(slots, slot.0, conn);
         if let Some(node) = self.state.plan.node_at(to) {
             let client = &mut self.state.clients[id.0 as usize].client;
-            client.leads_to(slot, node);
+            client.set_resolved_node(slot, node);
         }
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }

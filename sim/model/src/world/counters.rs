@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use rebound_client::{CommandOutcome, Note as ClientNote};
+use rebound_client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_net::{HostId, TcpEvent};
-use rebound_scenario::results::{Bounces, Commands, Hops, Resyncs};
-use rebound_server::valkey::{Message, Note as NodeNote};
+use rebound_scenario::results::{Bounces, CommandCounts, Hops, Resyncs};
+use rebound_server::valkey::{Message, ServerEvent as NodeNote};
 
 /// The buckets of the histogram of redirects per command. The last one is open-ended.
 const HISTOGRAM: usize = 33;
@@ -13,7 +13,7 @@ const HISTOGRAM: usize = 33;
 /// The counts of a run so far.
 #[derive(Debug)]
 pub(super) struct RunCounters {
-    pub(super) commands: Commands,
+    pub(super) commands: CommandCounts,
     pub(super) hops: Hops,
     pub(super) bounces: Bounces,
     pub(super) connections: u64,
@@ -26,7 +26,7 @@ pub(super) struct RunCounters {
 impl Default for RunCounters {
     fn default() -> Self {
         RunCounters {
-            commands: Commands::default(),
+            commands: CommandCounts::default(),
             hops: Hops {
                 histogram: vec![0; HISTOGRAM],
                 ..Hops::default()

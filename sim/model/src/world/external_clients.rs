@@ -4,18 +4,18 @@ use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_client::{ClientId, ConnSlot, Effect, Input};
 use rebound_net::{ConnId, ConnectFailure, Side, TcpEvent};
-use rebound_scenario::guests::{Effects, Guests};
+use rebound_scenario::scenario::external_clients::{Effects, ExternalClients};
 use rebound_server::valkey::{Addr, Message, Module};
 
 /// The external clients of a run, with their connections.
 pub(super) struct ExternalClientPort<'a> {
-    pub(super) guests: &'a mut dyn Guests,
+    pub(super) guests: &'a mut dyn ExternalClients,
     /// Indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
 }
 
 impl<'a> ExternalClientPort<'a> {
-    pub(super) fn new(guests: &'a mut dyn Guests) -> ExternalClientPort<'a> {
+    pub(super) fn new(guests: &'a mut dyn ExternalClients) -> ExternalClientPort<'a> {
         ExternalClientPort {
             guests,
             slots: Vec::new(),

@@ -6,8 +6,8 @@ use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
 use rebound_net::{Direction, HostId, Side};
 use rebound_scenario::scenario::{Action, PathFault, Paths, Plan, fault_names};
-use rebound_server::sentinel::{Party, SentinelId};
-use rebound_server::valkey::{NodeId, Way};
+use rebound_server::sentinel::{InstanceId, SentinelId};
+use rebound_server::valkey::{BusDirection, NodeId};
 
 /// A fault that has begun. It stays in the list after it ends, so indices are stable.
 #[derive(Clone, Debug)]
@@ -333,7 +333,7 @@ impl ActiveRun<'_> {
             self.state.net.close(sched, at, conn, side);
         }
         for peer in (0..self.state.nodes.len() as u16).map(NodeId) {
-            for way in [Way::In, Way::Out] {
+            for way in [BusDirection::In, BusDirection::Out] {
                 self.bus_closes(id, (peer, way), at, sched);
             }
         }
@@ -343,7 +343,7 @@ impl ActiveRun<'_> {
 
     fn forget_process(&mut self, id: NodeId) {
         if self.is_real() {
-            self.kill_real(Party::Node(id));
+            self.kill_real(InstanceId::Node(id));
             self.node(id).alive = false;
         }
         let node = &mut self.state.nodes[usize::from(id.0)];
@@ -393,7 +393,7 @@ impl ActiveRun<'_> {
                     node.stopped -= 1;
                     self.trace_node(FaultKind::Healed, FaultKind::Pause, id, sched);
                     if self.is_real() {
-                        self.real_input(Party::Node(id), real::Input::Continue, sched);
+                        self.real_input(InstanceId::Node(id), real::Input::Continue, sched);
                     } else {
                         self.node_ready(id, sched);
                     }

@@ -49,7 +49,7 @@ use rebound_engine::prefetch::Stage;
 use rebound_engine::{Chooser, Phase, StreamId, Time};
 use rebound_net::{ConnId, HostId, NetEvent, Network, Side, TcpEvent};
 use rebound_scenario::scenario::Plan;
-use rebound_server::sentinel::{self as sentinel_model, Hellos, SentinelId};
+use rebound_server::sentinel::{self as sentinel_model, HelloLog, SentinelId};
 use rebound_server::valkey::{self, Behaviour, Message, NodeId, Payloads, WriteId};
 
 /// The scheduler of a run.
@@ -69,7 +69,7 @@ pub(crate) struct WorldState {
     clients: Vec<ClientPort>,
     specs: Vec<ClientSpec>,
     sentinels: Vec<SentinelPort>,
-    hellos: Hellos,
+    hellos: HelloLog,
     /// The Sentinel that was elected last.
     leader: Option<SentinelId>,
     payloads: Payloads,

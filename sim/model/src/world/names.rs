@@ -4,7 +4,7 @@
 
 use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
-use rebound_server::valkey::{Addr, NodeId, Note, ProcessEvent};
+use rebound_server::valkey::{Addr, NodeId, ProcessEvent, ServerEvent};
 
 /// The nodes to which a name resolves, in round-robin order.
 #[derive(Clone, Debug, Default)]
@@ -29,7 +29,7 @@ impl ActiveRun<'_> {
     pub(super) fn resolve_node(&mut self, address: Addr) -> Option<NodeId> {
         let node = self.state.plan.addresses.node(address);
         node.or_else(|| {
-            let targets = &mut self.state.names[self.state.plan.led_at(address)?];
+            let targets = &mut self.state.names[self.state.plan.dns_name_at(address)?];
             let node = targets.to[targets.connections % targets.to.len()];
             targets.connections += 1;
             Some(node)
@@ -41,7 +41,7 @@ impl ActiveRun<'_> {
         self.state.names[index] = NameTargets::to(nodes);
         let name = Addr((self.state.nodes.len() + index) as u16);
         for node in nodes {
-            let reached = Note::Process(ProcessEvent::ReachedBy { name });
+            let reached = ServerEvent::Process(ProcessEvent::ReachedBy { name });
             self.emit(sched.now(), &TraceEvent::Node(*node, reached));
         }
     }

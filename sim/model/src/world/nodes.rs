@@ -19,11 +19,11 @@ use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, StreamId, Time};
 use rebound_net::{ConnId, ConnectFailure, HostId, Side, TcpEvent};
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
-use rebound_server::sentinel::Party;
+use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{
-    Addr, AddressBook, Behaviour, Clock, Command, CommandKind, Config, ConnSlot, Effect,
-    FailoverState, Input, LinkNo, Message, NodeId, Note as NodeNote, Reply, Request, Role, Server,
-    Start, Tag, Turn,
+    Addr, AddressBook, Behaviour, Command, CommandKind, Config, ConnSlot, Effect, FailoverState,
+    HostClock, Input, LinkNo, Message, NodeId, Reply, Request, Role, Server,
+    ServerEvent as NodeNote, StartMode, Tag, Turn,
 };
 
 /// A simulated server, with the state of its process and its host.
@@ -193,7 +193,7 @@ impl ActiveRun<'_> {
             return;
         }
         let start = if restarted || self.is_real() {
-            Start::Now
+            StartMode::Now
         } else {
             self.random_start(id, sched)
         };
@@ -207,7 +207,7 @@ impl ActiveRun<'_> {
         }
         if self.is_real() {
             self.node(id).alive = true;
-            return self.start_real(Party::Node(id), sched);
+            return self.start_real(InstanceId::Node(id), sched);
         }
         let listens = self.node(id).refusing == 0;
         self.state.net.listen(host, listens);
@@ -227,14 +227,14 @@ impl ActiveRun<'_> {
 
     /// Randomizes a process that is already running at time zero: its cron phase, its clock offset
     /// and its cron drift. On idle machines, ten cron ticks were measured to take 1.004 to 1.006 s.
-    fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> Start {
+    fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> StartMode {
         let NodeProcess { phase, clock, .. } = *self.node(id);
         let mut below = |stream, topic, bound: Duration| {
             (sched.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
         };
-        Start::Earlier {
+        StartMode::Earlier {
             phase: below(phase, "cron", Duration::secs(1)),
-            clock: Clock {
+            clock: HostClock {
                 ahead: below(clock, "clock-ahead", Duration::secs(1)),
                 late: Duration::micros(400) + below(clock, "cron-late", Duration::micros(200)),
             },
@@ -541,7 +541,7 @@ impl ActiveRun<'_> {
             return;
         }
         if self.is_real() {
-            return self.real_input(Party::Node(id), real::Input::Command(command), sched);
+            return self.real_input(InstanceId::Node(id), real::Input::Command(command), sched);
         }
         let node = self.node(id);
         node.operator.push(command.kind());

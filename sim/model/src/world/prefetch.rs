@@ -6,7 +6,7 @@ use super::WorldState;
 use super::clients::ClientPort;
 use super::event::Event;
 use super::nodes::NodeProcess;
-use rebound_client::{Client, ClientId, Depth};
+use rebound_client::{Client, ClientId, PrefetchDepth};
 use rebound_engine::Chooser;
 use rebound_engine::prefetch::{self, Stage};
 use rebound_net::{ConnId, NetEvent, Network, Side};
@@ -37,13 +37,13 @@ impl WorldState {
             Stage::Second => {
                 chooser.prefetch(port.streams.workload);
                 prefetch::element(&port.slots, port.latest.0 as usize);
-                port.client.prefetch(Depth::Own);
+                port.client.prefetch(PrefetchDepth::Own);
             }
             Stage::Third => {
                 if let Some(conn) = port.latest_connection() {
                     self.net.prefetch(conn);
                 }
-                port.client.prefetch(Depth::Tables);
+                port.client.prefetch(PrefetchDepth::Tables);
             }
             Stage::Fourth => {
                 if let Some(conn) = port.latest_connection() {
@@ -51,7 +51,7 @@ impl WorldState {
                     self.net.prefetch_sending(conn, Side::Acceptor, chooser);
                     self.prefetch_acceptor(conn);
                 }
-                port.client.prefetch(Depth::Members);
+                port.client.prefetch(PrefetchDepth::Members);
             }
             Stage::Fifth => {}
         }
@@ -72,9 +72,9 @@ impl WorldState {
                     prefetch::element(&self.recorder.metrics.clients, id.0 as usize);
                 }
             }
-            Stage::Third => self.prefetch_redirect(receiver(), Depth::Own, chooser),
-            Stage::Fourth => self.prefetch_redirect(receiver(), Depth::Tables, chooser),
-            Stage::Fifth => self.prefetch_redirect(receiver(), Depth::Members, chooser),
+            Stage::Third => self.prefetch_redirect(receiver(), PrefetchDepth::Own, chooser),
+            Stage::Fourth => self.prefetch_redirect(receiver(), PrefetchDepth::Tables, chooser),
+            Stage::Fifth => self.prefetch_redirect(receiver(), PrefetchDepth::Members, chooser),
         }
     }
 
@@ -84,7 +84,7 @@ impl WorldState {
     fn prefetch_redirect(
         &self,
         receiver: Option<(ClientId, &ClientPort)>,
-        depth: Depth,
+        depth: PrefetchDepth,
         chooser: &Chooser,
     ) {
         let Some((id, port)) = receiver.filter(|(_, port)| port.client.needs_tables()) else {
@@ -94,21 +94,21 @@ impl WorldState {
         self.prefetch_chain(id, depth);
         let connections = port.slots.iter().take(2).flatten();
         match depth {
-            Depth::Own => prefetch::first(&port.slots, 2),
-            Depth::Tables => connections.for_each(|conn| self.net.prefetch(*conn)),
-            Depth::Members => connections
+            PrefetchDepth::Own => prefetch::first(&port.slots, 2),
+            PrefetchDepth::Tables => connections.for_each(|conn| self.net.prefetch(*conn)),
+            PrefetchDepth::Members => connections
                 .for_each(|conn| self.net.prefetch_sending(*conn, Side::Initiator, chooser)),
         }
     }
 
     /// Prefetches the redirect chain to which a client's next hop is appended.
     #[inline(always)]
-    fn prefetch_chain(&self, client: ClientId, depth: Depth) {
+    fn prefetch_chain(&self, client: ClientId, depth: PrefetchDepth) {
         let chains = self.recorder.checks.chains_of(client);
         match depth {
-            Depth::Own => prefetch::whole(chains),
-            Depth::Tables => prefetch::first(chains.as_slices().0, 1),
-            Depth::Members => {
+            PrefetchDepth::Own => prefetch::whole(chains),
+            PrefetchDepth::Tables => prefetch::first(chains.as_slices().0, 1),
+            PrefetchDepth::Members => {
                 if let Some(last) = chains.front().and_then(|chain| chain.hops.last()) {
                     prefetch::beginning(last, 2 * size_of_val(last));
                 }

@@ -11,10 +11,10 @@ use crate::check::RawFinding;
 use crate::real::{
     Context, Destination, Effect, FinalState, Input, Launcher, ServerError, Servers, SocketId,
 };
-use rebound_scenario::guests::Guests;
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
-use rebound_server::sentinel::Party;
+use rebound_scenario::scenario::external_clients::ExternalClients;
+use rebound_server::sentinel::InstanceId;
 
 /// The scheduling state of a real process.
 #[derive(Copy, Clone)]
@@ -42,7 +42,7 @@ pub(super) struct RealServers {
     /// By the host of the process.
     timers: Vec<ProcessTimers>,
     /// The open connections, by socket.
-    ends: BTreeMap<SocketId, (Party, ConnId, Side)>,
+    ends: BTreeMap<SocketId, (InstanceId, ConnId, Side)>,
     /// The nodes after the last run.
     pub(super) finals: Vec<FinalState>,
 }
@@ -81,20 +81,20 @@ impl ActiveRun<'_> {
         self.state.real.as_mut().expect("the servers are real")
     }
 
-    fn host_of(&self, process: Party) -> HostId {
+    fn host_of(&self, process: InstanceId) -> HostId {
         self.state.plan.names().party_host(process)
     }
 
-    fn timers(&mut self, process: Party) -> &mut ProcessTimers {
+    fn timers(&mut self, process: InstanceId) -> &mut ProcessTimers {
         let host = self.host_of(process);
         &mut self.real().timers[host.0 as usize]
     }
 
     /// Returns the process at a host, unless a client is there.
-    fn process_at(&self, host: HostId) -> Option<Party> {
+    fn process_at(&self, host: HostId) -> Option<InstanceId> {
         match self.owner_of(host) {
-            HostOwner::Node(node) | HostOwner::Bus(node) => Some(Party::Node(node)),
-            HostOwner::Sentinel(sentinel) => Some(Party::Sentinel(sentinel)),
+            HostOwner::Node(node) | HostOwner::Bus(node) => Some(InstanceId::Node(node)),
+            HostOwner::Sentinel(sentinel) => Some(InstanceId::Sentinel(sentinel)),
             HostOwner::Client(_) => None,
         }
     }
@@ -116,7 +116,7 @@ impl ActiveRun<'_> {
             guests: self
                 .guests
                 .as_mut()
-                .map(|port| &mut *port.guests as &mut dyn Guests),
+                .map(|port| &mut *port.guests as &mut dyn ExternalClients),
             effects: &mut effects,
         };
         match call(real.servers(), &mut context) {
@@ -138,17 +138,17 @@ impl ActiveRun<'_> {
     }
 
     /// Starts a process. Its hosts refuse connections until it listens.
-    pub(super) fn start_real(&mut self, process: Party, sched: &mut Scheduler) {
+    pub(super) fn start_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
         let host = self.host_of(process);
         self.state.net.listen(host, false);
-        if let Party::Node(node) = process {
+        if let InstanceId::Node(node) = process {
             self.listen_on_bus(node, false);
         }
         self.real_input(process, Input::Start, sched);
     }
 
     /// Kills a process. The caller resets its connections.
-    pub(super) fn kill_real(&mut self, process: Party) {
+    pub(super) fn kill_real(&mut self, process: InstanceId) {
         let timers = self.timers(process);
         *timers = ProcessTimers {
             generation: timers.generation + 1,
@@ -162,27 +162,29 @@ impl ActiveRun<'_> {
     /// Hands a process an input and schedules its turn.
     ///
     /// The turn never runs inside this call, so a trigger cannot start one turn within another.
-    pub(super) fn real_input(&mut self, process: Party, input: Input, sched: &mut Scheduler) {
+    pub(super) fn real_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
         self.queue_input(process, input, sched);
         self.arm_real(process, sched);
     }
 
-    fn queue_input(&mut self, process: Party, input: Input, sched: &mut Scheduler) {
+    fn queue_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
         let ((), effects) = self.with_servers(sched, |servers, context| {
             servers.handle(process, input, context)
         });
         self.apply_real(process, effects, sched.now(), sched);
     }
 
-    fn is_stopped(&self, process: Party) -> bool {
+    fn is_stopped(&self, process: InstanceId) -> bool {
         match process {
-            Party::Node(node) => self.state.nodes[usize::from(node.0)].stopped > 0,
-            Party::Sentinel(sentinel) => self.state.sentinels[usize::from(sentinel.0)].is_stopped(),
+            InstanceId::Node(node) => self.state.nodes[usize::from(node.0)].stopped > 0,
+            InstanceId::Sentinel(sentinel) => {
+                self.state.sentinels[usize::from(sentinel.0)].is_stopped()
+            }
         }
     }
 
     /// Returns when a process can take its next turn.
-    fn due(&mut self, process: Party) -> Time {
+    fn due(&mut self, process: InstanceId) -> Time {
         if self.is_stopped(process) {
             return Time::NEVER;
         }
@@ -190,7 +192,7 @@ impl ActiveRun<'_> {
         next.max(self.timers(process).busy_until)
     }
 
-    fn arm_real(&mut self, process: Party, sched: &mut Scheduler) {
+    fn arm_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
         let at = self.due(process).max(sched.now());
         let host = self.host_of(process);
         let timers = self.timers(process);
@@ -212,12 +214,12 @@ impl ActiveRun<'_> {
     }
 
     /// Runs a turn if one is due. Its output leaves at its end, as with the model's servers.
-    fn run_real(&mut self, process: Party, sched: &mut Scheduler) {
+    fn run_real(&mut self, process: InstanceId, sched: &mut Scheduler) {
         let now = sched.now();
         if self.due(process) <= now {
             let (mut takes, effects) =
                 self.with_servers(sched, |servers, context| servers.turn(process, context));
-            if let Party::Node(node) = process {
+            if let InstanceId::Node(node) = process {
                 for factor in &self.node(node).slowed {
                     takes = takes.times(u64::from(*factor));
                 }
@@ -262,7 +264,7 @@ impl ActiveRun<'_> {
         self.run_real(process, sched);
     }
 
-    fn real_accept(&mut self, process: Party, conn: ConnId, sched: &mut Scheduler) {
+    fn real_accept(&mut self, process: InstanceId, conn: ConnId, sched: &mut Scheduler) {
         let (host, peer, cookie) = self.state.net.receiver(conn, Side::Initiator);
         let Some(socket) = self.real().servers().accept(host, peer, cookie) else {
             return (self.state.net).abort(sched, sched.now(), conn, Side::Acceptor);
@@ -273,7 +275,13 @@ impl ActiveRun<'_> {
         self.queue_input(process, Input::Connected(socket), sched);
     }
 
-    fn real_arrivals(&mut self, process: Party, conn: ConnId, side: Side, sched: &mut Scheduler) {
+    fn real_arrivals(
+        &mut self,
+        process: InstanceId,
+        conn: ConnId,
+        side: Side,
+        sched: &mut Scheduler,
+    ) {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         let socket = SocketId(cookie);
         while let Some((arrival, more)) = self.state.net.receive(sched, conn, side) {
@@ -310,7 +318,7 @@ impl ActiveRun<'_> {
     /// Carries out a process's effects. Whatever they send leaves at `at`.
     fn apply_real(
         &mut self,
-        process: Party,
+        process: InstanceId,
         effects: Vec<Effect>,
         at: Time,
         sched: &mut Scheduler,
@@ -327,7 +335,7 @@ impl ActiveRun<'_> {
 
     fn apply_real_effect(
         &mut self,
-        process: Party,
+        process: InstanceId,
         effect: Effect,
         at: Time,
         sched: &mut Scheduler,
@@ -385,15 +393,15 @@ impl ActiveRun<'_> {
                 (self.state.recorder.checks.findings).add(Cause::ServerCrashed, found);
             }
             Effect::Exited(orderly) => match process {
-                Party::Node(node) if orderly => self.exits(node, at, sched),
-                Party::Node(node) => self.panicked(node, sched),
-                Party::Sentinel(sentinel) => self.kill_sentinel(sentinel, sched),
+                InstanceId::Node(node) if orderly => self.exits(node, at, sched),
+                InstanceId::Node(node) => self.panicked(node, sched),
+                InstanceId::Sentinel(sentinel) => self.kill_sentinel(sentinel, sched),
             },
         }
     }
 
     /// Makes a machine's wall clock jump. The model's servers have no wall clock to change.
-    pub(super) fn jump_clock(&mut self, process: Party, nanos: i64, sched: &mut Scheduler) {
+    pub(super) fn jump_clock(&mut self, process: InstanceId, nanos: i64, sched: &mut Scheduler) {
         if self.is_real() {
             let direction = if nanos < 0 { "back" } else { "forward" };
             let by = Duration(nanos.unsigned_abs());

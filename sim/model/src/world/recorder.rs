@@ -11,11 +11,11 @@ use super::steps::StepTracker;
 use super::warm_up::WarmUp;
 use crate::check::{Checks, EventKind};
 use crate::trace::{ActiveSink, Event, TraceHash};
-use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw};
+use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ElementLog, Message, NodeId, Note as NodeNote};
+use rebound_server::valkey::{ElementLog, Message, NodeId, ServerEvent as NodeNote};
 
 /// The consumers of a run's trace.
 pub(super) struct Recorder {
@@ -66,7 +66,7 @@ impl Recorder {
             took,
             from,
             key,
-            saw: Saw::Elements(elements),
+            saw: ReadResult::Elements(elements),
             ..
         } = note
         {

@@ -11,11 +11,11 @@ use crate::trace::{ActiveSink, Sink};
 use rebound_client::ClientId;
 use rebound_engine::{Fallback, RecordedChoice, Schedule, StopReason, StreamValues, Time};
 use rebound_net::{HostId, Side};
-use rebound_scenario::guests::{Guests, Visit};
 use rebound_scenario::results::{
-    BudgetStop, Cause, CheckId, Clients, Finding, FindingData, GroupTally, MODEL, Resyncs,
-    RunReport, ServiceKind, StepReport, Verdict, Writes,
+    BudgetStop, Cause, CheckId, ClientCounts, Finding, FindingData, GroupTally, MODEL, Resyncs,
+    RunReport, ServiceKind, StepReport, Verdict, WriteCounts,
 };
+use rebound_scenario::scenario::external_clients::{ExternalClients, RecordedClients};
 use rebound_scenario::scenario::{Plan, replay_command};
 use rebound_server::valkey::Behaviour;
 
@@ -130,7 +130,12 @@ impl Runner {
     /// Runs `seed` with live external clients instead of those that the plan has recorded.
     ///
     /// It produces no report, because the outcomes of their commands are known only afterwards.
-    pub fn run_with_external(&mut self, seed: u64, guests: &mut dyn Guests, sink: &mut dyn Sink) {
+    pub fn run_with_external(
+        &mut self,
+        seed: u64,
+        guests: &mut dyn ExternalClients,
+        sink: &mut dyn Sink,
+    ) {
         self.sched.reset(seed);
         if let Some(choices) = &self.plan.choices {
             self.sched.chooser.follow(choices, self.plan.unnamed);
@@ -176,7 +181,7 @@ impl Runner {
 
     /// Closes the metrics of external clients. A real program may exit at any time, so this returns
     /// only the commands that had waited too long by then.
-    fn finish_external(&mut self, visit: &dyn Visit) -> Vec<UnfinishedCommand> {
+    fn finish_external(&mut self, visit: &dyn RecordedClients) -> Vec<UnfinishedCommand> {
         let (plan, mut stuck) = (&self.plan, Vec::new());
         for (id, left) in (0..).map(ClientId).zip(visit.departures()) {
             let metrics = &mut self.state.recorder.metrics;
@@ -381,11 +386,11 @@ impl Runner {
             trace_hash: format!("{:032x}", state.recorder.hash.finish()),
             events: self.sched.events(),
             virtual_ns: self.sched.now().nanos(),
-            clients: Clients {
+            clients: ClientCounts {
                 total: self.plan.clients().into(),
                 flagged: state.recorder.checks.flagged_clients(),
             },
-            writes: Writes {
+            writes: WriteCounts {
                 lost: state.recorder.checks.total(CheckId::LostWrite),
                 duplicated: state.recorder.counters.repeated,
             },

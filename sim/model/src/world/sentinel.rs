@@ -10,9 +10,9 @@ use crate::real;
 use crate::trace::Event as TraceEvent;
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
 use rebound_net::{ConnId, Side, TcpEvent};
-use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, WhichSentinel};
+use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, SentinelTarget};
 use rebound_server::sentinel::{
-    ConnSlot, Context, Effect, Input, Note, Party, PeerSlot, Sentinel, SentinelId,
+    ConnSlot, Context, Effect, Input, InstanceId, Note, PeerSlot, Sentinel, SentinelId,
 };
 use rebound_server::valkey::{Message, Reply, Request};
 
@@ -48,7 +48,7 @@ impl SentinelPort {
     pub(super) fn new(
         id: SentinelId,
         plan: &SentinelPlan,
-        known: impl IntoIterator<Item = Party>,
+        known: impl IntoIterator<Item = InstanceId>,
         chooser: &mut Chooser,
     ) -> SentinelPort {
         let subject = format!("{SENTINEL}/{}", id.0);
@@ -130,7 +130,7 @@ impl ActiveRun<'_> {
         }
         port.alive = true;
         if self.is_real() {
-            return self.start_real(Party::Sentinel(id), sched);
+            return self.start_real(InstanceId::Sentinel(id), sched);
         }
         self.state.net.listen(host, true);
         self.sentinel_input(id, Input::Start, sched);
@@ -196,7 +196,7 @@ impl ActiveRun<'_> {
         if let (Input::Request(peer, request), Some(outside)) = (input, &mut self.guests)
             && let Some(call) = request.command.call()
         {
-            let subscriber = (outside.guests).call_sentinel(call, &port.sentinel.survey(now));
+            let subscriber = (outside.guests).call_sentinel(call, &port.sentinel.report(now));
             port.sentinel.set_subscriber(peer, subscriber);
             let answer = Effect::Answer(peer, request.tag, Reply::Module(call));
             context.effects.push(answer);
@@ -277,9 +277,9 @@ impl ActiveRun<'_> {
     fn sentinel_dials(&mut self, id: SentinelId, slot: ConnSlot, at: Time, sched: &mut Scheduler) {
         let plan = &self.state.plan;
         let from = plan.sentinel_host(id);
-        let to = match slot.who() {
-            Party::Node(node) => plan.node_host(node),
-            Party::Sentinel(sentinel) => plan.sentinel_host(sentinel),
+        let to = match slot.instance() {
+            InstanceId::Node(node) => plan.node_host(node),
+            InstanceId::Sentinel(sentinel) => plan.sentinel_host(sentinel),
         };
         let conn = self.state.net.connect(sched, at, from, to, slot.0);
         set_slot(&mut self.port(id).slots, slot.0, conn);
@@ -329,14 +329,14 @@ impl ActiveRun<'_> {
     /// Applies a timeline step or a fault to a Sentinel.
     pub(super) fn on_sentinel(
         &mut self,
-        which: WhichSentinel,
+        which: SentinelTarget,
         action: &SentinelAction,
         lasts: Option<Duration>,
         sched: &mut Scheduler,
     ) {
         let id = match which {
-            WhichSentinel::This(id) => id,
-            WhichSentinel::Leader => match self.state.leader {
+            SentinelTarget::This(id) => id,
+            SentinelTarget::Leader => match self.state.leader {
                 Some(id) => id,
                 None => return,
             },
@@ -346,7 +346,7 @@ impl ActiveRun<'_> {
                 for command in commands {
                     if self.is_real() {
                         let input = real::Input::SentinelCommand(*command);
-                        self.real_input(Party::Sentinel(id), input, sched);
+                        self.real_input(InstanceId::Sentinel(id), input, sched);
                     } else {
                         self.sentinel_input(id, Input::Command(*command), sched);
                     }
@@ -400,7 +400,7 @@ impl ActiveRun<'_> {
             return;
         }
         if self.is_real() {
-            return self.real_input(Party::Sentinel(id), real::Input::Continue, sched);
+            return self.real_input(InstanceId::Sentinel(id), real::Input::Continue, sched);
         }
         if std::mem::take(&mut self.port(id).is_late) {
             self.sentinel_turn(id, Input::Wake, sched);
@@ -441,7 +441,7 @@ impl ActiveRun<'_> {
 
     fn end_process(&mut self, id: SentinelId) {
         if self.is_real() {
-            self.kill_real(Party::Sentinel(id));
+            self.kill_real(InstanceId::Sentinel(id));
         }
         let port = self.port(id);
         if port.alive {
@@ -455,7 +455,7 @@ impl ActiveRun<'_> {
         let event = TraceEvent::Sentinel {
             by,
             what,
-            about: Party::Sentinel(by),
+            about: InstanceId::Sentinel(by),
             epoch: 0,
         };
         self.emit(now, &event);

@@ -16,7 +16,7 @@ use rebound_engine::{Chooser, StreamName, Time};
 use rebound_net::{HostId, Network};
 use rebound_scenario::results::can_judge;
 use rebound_scenario::scenario::{PathPlan, Plan};
-use rebound_server::sentinel::{Hellos, Party, SentinelId};
+use rebound_server::sentinel::{HelloLog, InstanceId, SentinelId};
 use rebound_server::valkey::{
     Behaviour, ClientGuard, ClusterSpec, Message, NodeId, Payloads, Server, WriteId,
 };
@@ -34,7 +34,7 @@ pub fn client_specs(plan: &Plan, guard: ClientGuard) -> Vec<ClientSpec> {
         }
         let spec = ClientSpec::new(policy, group.workload.clone(), plan.nodes.len() as u16)
             .expect("the plan's workloads have been validated")
-            .sharing_keys(key_space.unwrap_or(1))
+            .with_key_space(key_space.unwrap_or(1))
             .with_sentinels(
                 plan.sentinel_address(SentinelId(0)),
                 plan.sentinels().count() as u16,
@@ -87,8 +87,8 @@ fn sentinels(plan: &Plan, chooser: &mut Chooser) -> Vec<SentinelPort> {
         .collect();
     let port = |id| {
         let others = plan.sentinels().filter(|other| *other != id);
-        let nodes = replicas.iter().copied().map(Party::Node);
-        let known = nodes.chain(others.map(Party::Sentinel));
+        let nodes = replicas.iter().copied().map(InstanceId::Node);
+        let known = nodes.chain(others.map(InstanceId::Sentinel));
         SentinelPort::new(id, watching, known.filter(|_| !watching.new), chooser)
     };
     plan.sentinels().map(port).collect()
@@ -205,7 +205,7 @@ impl WorldState {
             clients,
             specs,
             sentinels: sentinels(&plan, chooser),
-            hellos: Hellos::default(),
+            hellos: HelloLog::default(),
             leader: None,
             payloads: Payloads::default(),
             next_write: WriteId(0),

@@ -4,8 +4,8 @@ use super::steps::StepProblem;
 use super::{ActiveRun, Event, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
-use rebound_scenario::scenario::{Action, Occasion, SentinelAction, Trigger, WhichSentinel};
-use rebound_server::sentinel::{Note, Party, SentinelId};
+use rebound_scenario::scenario::{Action, SentinelAction, SentinelTarget, StepTiming, Trigger};
+use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_server::valkey::NodeId;
 
 /// A step that waits for its trigger.
@@ -23,8 +23,10 @@ impl ActiveRun<'_> {
         for (index, item) in self.state.plan.timeline.iter().enumerate() {
             let index = index as u16;
             match item.occasion {
-                Occasion::At(at) => sched.schedule(at + item.after, Event::Timeline(index).into()),
-                Occasion::When {
+                StepTiming::At(at) => {
+                    sched.schedule(at + item.after, Event::Timeline(index).into())
+                }
+                StepTiming::When {
                     trigger,
                     not_before,
                 } => {
@@ -64,7 +66,7 @@ impl ActiveRun<'_> {
         if let TraceEvent::Node(node, note) = *event {
             self.state_triggers(node, note, sched);
         } else if let TraceEvent::Sentinel { by, what, .. } = *event {
-            if what == Note::ElectedLeader {
+            if what == SentinelEvent::ElectedLeader {
                 self.state.leader = Some(by);
             }
             self.trigger(Trigger::Says(Some(by), what), sched);
@@ -99,8 +101,8 @@ impl ActiveRun<'_> {
     fn track_step(&mut self, step: usize, action: &Action, now: Time) {
         let sentinel = if let Action::Sentinel(which, _) = action {
             match which {
-                WhichSentinel::This(sentinel) => Some(*sentinel),
-                WhichSentinel::Leader => self.state.leader,
+                SentinelTarget::This(sentinel) => Some(*sentinel),
+                SentinelTarget::Leader => self.state.leader,
             }
         } else {
             None
@@ -131,7 +133,7 @@ impl ActiveRun<'_> {
             } else if node(id).has_process(now) {
                 Some(StepProblem::StillBooting(id))
             } else {
-                Some(StepProblem::NotRunning(Party::Node(id)))
+                Some(StepProblem::NotRunning(InstanceId::Node(id)))
             }
         };
         let too_late = state.healed.then_some(StepProblem::AfterHealing);
@@ -139,9 +141,8 @@ impl ActiveRun<'_> {
             Action::Point(..) | Action::JumpClock(..) => None,
             Action::Operator(id, _) => not_serving(id),
             Action::Restart(id) if node(id).down > 0 => Some(StepProblem::HostIsDown(id)),
-            Action::Restart(id) => {
-                (node(id).has_process(now)).then_some(StepProblem::AlreadyRunning(Party::Node(id)))
-            }
+            Action::Restart(id) => (node(id).has_process(now))
+                .then_some(StepProblem::AlreadyRunning(InstanceId::Node(id))),
             Action::Crash(id, _) => too_late.or_else(|| not_serving(id)),
             Action::Pause(id, _) | Action::Slow(id, ..) => {
                 too_late.or_else(|| not_serving(id).filter(|_| !node(id).has_process(now)))
@@ -153,7 +154,7 @@ impl ActiveRun<'_> {
                 let Some(sentinel) = sentinel else {
                     return Some(StepProblem::NoLeader);
                 };
-                let process = Party::Sentinel(sentinel);
+                let process = InstanceId::Sentinel(sentinel);
                 let is_running = state.recorder.steps.is_running(sentinel);
                 let dead = (!is_running).then_some(StepProblem::NotRunning(process));
                 match action {

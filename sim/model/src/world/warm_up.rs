@@ -8,7 +8,7 @@ use rebound_engine::{Duration, Time};
 
 use crate::trace::Event;
 use rebound_scenario::scenario::{NodePlan, Plan};
-use rebound_server::valkey::{LinkState, NodeId, Note, Role};
+use rebound_server::valkey::{LinkState, NodeId, Role, ServerEvent};
 
 /// The longest wait. A replica that is misconfigured never connects.
 const MAX_WAIT: Duration = Duration::secs(5);
@@ -49,7 +49,7 @@ impl WarmUp {
         if let Event::Fault { .. } = event {
             // From here on, errors may be the fault's doing, and clients must see them.
             self.connecting.clear();
-        } else if let Event::Node(node, Note::Role { role, link, .. }) = *event
+        } else if let Event::Node(node, ServerEvent::Role { role, link, .. }) = *event
             && (link == LinkState::Up || role == Role::Primary)
         {
             self.connecting.retain(|replica| *replica != node);

@@ -1,10 +1,10 @@
 //! Oracles for the sentences about stuck commands, errors, lost messages and duplicate writes.
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_sim::results::CheckId;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{CommandKind, MessageId, NodeId, Note as NodeNote, WriteId};
+use rebound_sim::valkey::{CommandKind, MessageId, NodeId, ServerEvent as NodeNote, WriteId};
 
 use crate::truth::claims::Claim;
 use crate::truth::sentences::Sentence;

@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use rebound_sim::results::Finding;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, NodeId, Note as NodeNote, Role};
+use rebound_sim::valkey::{ClusterEvent, NodeId, Role, ServerEvent as NodeNote};
 use regex::Captures;
 
 use crate::truth::seen::{Life, Seen};

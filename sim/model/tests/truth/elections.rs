@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use rebound_sim::results::CheckId;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, NodeId, Note as NodeNote};
+use rebound_sim::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
 
 use crate::truth::claims::Claim;
 use crate::truth::sentences::Sentence;

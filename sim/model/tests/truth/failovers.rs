@@ -1,9 +1,11 @@
 //! Sentences about the failover events that explain a finding, and about replicas without a primary.
 
 use rebound_sim::results::CheckId;
-use rebound_sim::sentinel::Party;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, FailoverEnd, LinkState, ManualEnd, Note, Reply, Role};
+use rebound_sim::valkey::{
+    ClusterEvent, FailoverEnd, LinkState, ManualFailoverEnd, Reply, Role, ServerEvent,
+};
 
 use crate::truth::claims::Claim;
 use crate::truth::seen::Seen;
@@ -14,14 +16,14 @@ const ANY: &[CheckId] = &CheckId::ALL;
 pub const SENTENCES: &[Sentence] = &[
     (ANY, r"The operator ran {c} on {a} at {t}\.", |c| {
         c.noted(|note| {
-            matches!(note, Note::Operator { command, reply: Reply::Ok, .. } if command.name() == c.text("c"))
+            matches!(note, ServerEvent::Operator { command, reply: Reply::Ok, .. } if command.name() == c.text("c"))
         })
     }),
     (ANY, r"The failover on {a} was aborted at {t}\.", |c| {
         c.noted(|note| {
             matches!(
                 note,
-                Note::Failover {
+                ServerEvent::Failover {
                     how: FailoverEnd::Aborted,
                     ..
                 }
@@ -36,7 +38,7 @@ pub const SENTENCES: &[Sentence] = &[
     }),
     (ANY, r"{a} was demoted to a replica of {b} at {t}\.", |c| {
         let follows = c.noted(|note| {
-            matches!(note, Note::Role { primary: Some(addr), .. } if c.seen.names().listener(*addr) == c.text("b"))
+            matches!(note, ServerEvent::Role { primary: Some(addr), .. } if c.seen.names().listener(*addr) == c.text("b"))
         });
         Some(follows? && c.became(Role::Primary, Some(Role::Replica))?)
     }),
@@ -45,7 +47,7 @@ pub const SENTENCES: &[Sentence] = &[
         r"Sentinel (?:(?:considered|marked|started a failover of|selected|turned) (?P<a>[^ ]+)(?: down, without a quorum,| down| for promotion| into a replica)?|found no replica to promote and aborted|elected no leader and aborted|timed out and aborted the failover|was reset and forgot the replicas) at {t} \({e} on {s}\)\.",
         |c| {
             Some(c.seen.at(c.text("t"), |event| {
-                matches!(*event, Event::Sentinel { by, what, about: Party::Node(node), .. }
+                matches!(*event, Event::Sentinel { by, what, about: InstanceId::Node(node), .. }
                     if what.name() == c.text("e")
                         && c.seen.names().sentinel(by) == c.text("s")
                         && c.node("a").is_none_or(|named| named == node))
@@ -62,7 +64,7 @@ pub const SENTENCES: &[Sentence] = &[
     }),
     (ANY, r"The manual failover of {a} timed out at {t}\.", |c| {
         c.in_cluster(ClusterEvent::ManualFailoverEnded {
-            how: ManualEnd::TimedOut,
+            how: ManualFailoverEnd::TimedOut,
         })
     }),
     (ANY, r"{a} won the election of epoch {n} at {t}\.", |c| {
@@ -75,7 +77,7 @@ pub const SENTENCES: &[Sentence] = &[
         r"{a} took over with epoch {n} and no election at {t}\.",
         |c| {
             c.noted(|note| {
-            matches!(note, Note::Cluster(ClusterEvent::EpochTaken { epoch, .. }) if Some(*epoch) == c.number("n"))
+            matches!(note, ServerEvent::Cluster(ClusterEvent::EpochTaken { epoch, .. }) if Some(*epoch) == c.number("n"))
         })
         },
     ),
@@ -97,7 +99,7 @@ pub const SENTENCES: &[Sentence] = &[
             let node = c.node("a")?;
             let came_up = c.seen.events().any(|(at, event)| {
                 at.0 > c.finding.at_ns
-                    && matches!(event, Event::Node(of, Note::Role { link: LinkState::Up, .. }) if *of == node)
+                    && matches!(event, Event::Node(of, ServerEvent::Role { link: LinkState::Up, .. }) if *of == node)
             });
             let (primary, link) = c.last_link()?;
             Some(primary == c.text("b") && link != LinkState::Up && !came_up)
@@ -107,7 +109,7 @@ pub const SENTENCES: &[Sentence] = &[
 
 impl Claim<'_> {
     /// Returns whether node `a` has a matching record at time `t`.
-    fn noted(&self, matches: impl Fn(&Note) -> bool) -> Option<bool> {
+    fn noted(&self, matches: impl Fn(&ServerEvent) -> bool) -> Option<bool> {
         let node = self.node("a")?;
         let is_it =
             |event: &Event| matches!(event, Event::Node(of, note) if *of == node && matches(note));
@@ -115,7 +117,7 @@ impl Claim<'_> {
     }
 
     fn in_cluster(&self, event: ClusterEvent) -> Option<bool> {
-        self.noted(|note| *note == Note::Cluster(event))
+        self.noted(|note| *note == ServerEvent::Cluster(event))
     }
 
     /// Returns whether node `a` went from one role to another, or died, at time `t`.
@@ -138,7 +140,7 @@ impl Claim<'_> {
     fn last_link(&self) -> Option<(String, LinkState)> {
         let node = self.node("a")?;
         self.seen.events().rev().find_map(|(_, event)| {
-            let Event::Node(of, Note::Role { primary, link, .. }) = *event else {
+            let Event::Node(of, ServerEvent::Role { primary, link, .. }) = *event else {
                 return None;
             };
             let primary = primary.filter(|_| of == node)?;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
-use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_sim::scenario::{Names, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, FailoverEnd, Message, NodeId, Note as NodeNote, Role,
+    ClusterEvent, ClusterHealth, FailoverEnd, Message, NodeId, Role, ServerEvent as NodeNote,
 };
 
 /// The records of a run that findings refer to.

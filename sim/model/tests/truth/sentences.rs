@@ -4,11 +4,11 @@ use std::sync::LazyLock;
 
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
-use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    ClusterEvent, FailoverState, MigrationStep, NodeId, Note as NodeNote, ProcessEvent, Role,
+    ClusterEvent, FailoverState, MigrationStep, NodeId, ProcessEvent, Role, ServerEvent as NodeNote,
 };
 use regex::Regex;
 
@@ -417,7 +417,7 @@ const SENTENCES: &[Sentence] = &[
         &[CheckId::NoPrimary],
         r"{a} did not start an election: {*why}\.",
         |c| {
-            let said = |what: &ClusterEvent| matches!(what, ClusterEvent::CannotFailOver { why } if why.in_words() == c.text("why"));
+            let said = |what: &ClusterEvent| matches!(what, ClusterEvent::CannotFailOver { why } if why.describe() == c.text("why"));
             Some(c.elections("a")?.iter().any(said))
         },
     ),

@@ -5,7 +5,7 @@ use rebound_engine::Time;
 use crate::results::Cause;
 use crate::scenario::Names;
 use rebound_client::ClientId;
-use rebound_server::sentinel::{Note as SentinelNote, SentinelId};
+use rebound_server::sentinel::{SentinelEvent, SentinelId};
 use rebound_server::valkey::{Addr, CommandKind, NodeId};
 
 /// The cause and subjects of a finding, as identifiers within the run's plan.
@@ -64,7 +64,7 @@ pub enum FailoverEventKind {
     /// The node was a primary and became a replica of this address.
     Demoted(Option<Addr>),
     /// A Sentinel logged this event about the node.
-    Sentinel(SentinelId, SentinelNote),
+    Sentinel(SentinelId, SentinelEvent),
     /// This cluster node was the first to mark the node `FAIL`.
     MarkedFailed(NodeId),
     /// The node started a manual failover of its shard.
@@ -120,19 +120,19 @@ impl FailoverEvent {
     clippy::wildcard_enum_match_arm,
     reason = "the sentence quotes the name of any other event"
 )]
-fn sentinel_action(note: SentinelNote, node: &str) -> String {
+fn sentinel_action(note: SentinelEvent, node: &str) -> String {
     match note {
-        SentinelNote::Down => format!("considered {node} down, without a quorum,"),
-        SentinelNote::ObjectivelyDown => format!("marked {node} down"),
-        SentinelNote::TryFailover => format!("started a failover of {node}"),
-        SentinelNote::Selected => format!("selected {node} for promotion"),
-        SentinelNote::NoGoodReplica => "found no replica to promote and aborted".to_owned(),
-        SentinelNote::NotElected => "elected no leader and aborted".to_owned(),
-        SentinelNote::PrimaryTimeout | SentinelNote::ReplicaTimeout => {
+        SentinelEvent::Down => format!("considered {node} down, without a quorum,"),
+        SentinelEvent::ObjectivelyDown => format!("marked {node} down"),
+        SentinelEvent::TryFailover => format!("started a failover of {node}"),
+        SentinelEvent::Selected => format!("selected {node} for promotion"),
+        SentinelEvent::NoGoodReplica => "found no replica to promote and aborted".to_owned(),
+        SentinelEvent::NotElected => "elected no leader and aborted".to_owned(),
+        SentinelEvent::PrimaryTimeout | SentinelEvent::ReplicaTimeout => {
             "timed out and aborted the failover".to_owned()
         }
-        SentinelNote::ConvertToReplica => format!("turned {node} into a replica"),
-        SentinelNote::Reset => "was reset and forgot the replicas".to_owned(),
+        SentinelEvent::ConvertToReplica => format!("turned {node} into a replica"),
+        SentinelEvent::Reset => "was reset and forgot the replicas".to_owned(),
         _ => format!("logged an event about {node}"),
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use rebound_server::text::hint;
-use rebound_server::text::{cut, plain};
+use rebound_server::text::{escape, truncate};
 
 /// The maximum length of a message in characters, so that it never echoes a huge value.
 const MAX_MESSAGE: usize = 600;
@@ -27,14 +27,14 @@ pub struct ScenarioError {
 
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", shorten_path(&plain(&self.file)))?;
+        write!(f, "{}", shorten_path(&escape(&self.file)))?;
         if let Some((line, column)) = self.position {
             write!(f, ":{line}:{column}")?;
         }
         if !self.path.is_empty() {
-            write!(f, ": {}", cut(&plain(&self.path), MAX_PATH))?;
+            write!(f, ": {}", truncate(&escape(&self.path), MAX_PATH))?;
         }
-        write!(f, ": {}", shorten_quotes(&plain(&self.message)))
+        write!(f, ": {}", shorten_quotes(&escape(&self.message)))
     }
 }
 
@@ -97,7 +97,7 @@ pub fn reword_serde_error(serde: &str) -> String {
         .or_else(|| single(text, "missing field `", "missing field"))
         .or_else(|| single(text, "duplicate field `", "duplicate field"))
         .unwrap_or_else(|| text.to_owned());
-    cut(&shorten_quotes(&plain(&text)), MAX_MESSAGE)
+    truncate(&shorten_quotes(&escape(&text)), MAX_MESSAGE)
 }
 
 /// The maximum length of quoted text, in characters.
@@ -109,7 +109,7 @@ fn shorten_quotes(text: &str) -> String {
     let parts: Vec<String> = parts
         .map(|(index, part)| match index % 2 {
             0 => part.to_owned(),
-            _ => cut(part, MAX_QUOTE),
+            _ => truncate(part, MAX_QUOTE),
         })
         .collect();
     parts.join("\"")

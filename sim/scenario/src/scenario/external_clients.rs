@@ -8,9 +8,9 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use crate::scenario::{Action, ClientGroup, Plan, Selector};
-use rebound_client::{self as client, ClientId, ConnSlot, Pending, Policy, Workload};
+use rebound_client::{self as client, ClientId, ConnSlot, PendingCommand, Policy, Workload};
 use rebound_engine::{Duration, Time};
-use rebound_server::sentinel::Survey;
+use rebound_server::sentinel::SentinelInfo;
 use rebound_server::valkey::{Addr, CallId, Module, NodeId, Reply, Request, WriteId};
 
 /// The effects of external clients, each with the client that caused it. Connection slots are
@@ -30,7 +30,7 @@ pub trait ExternalClients: Module {
     fn handle(&mut self, now: Time, input: client::Input, effects: &mut Effects);
 
     /// Executes a request on a Sentinel. Returns `true` if the connection is subscribed afterwards.
-    fn call_sentinel(&mut self, call: CallId, sentinel: &Survey<'_>) -> bool;
+    fn call_sentinel(&mut self, call: CallId, sentinel: &SentinelInfo<'_>) -> bool;
 
     /// Returns `true` once every client has left and none will connect again.
     fn are_gone(&self) -> bool;
@@ -123,7 +123,7 @@ pub struct ClientExit {
     /// The last time at which the client was present. Later time does not count as an outage.
     pub at: Time,
     /// The unfinished commands, oldest first.
-    pub unfinished: Vec<Pending>,
+    pub unfinished: Vec<PendingCommand>,
 }
 
 /// The additional event budget of a run with external clients. Memory bounds their requests.

@@ -14,7 +14,7 @@ use super::string_or_object::{
 };
 use rebound_client::Workload;
 use rebound_engine::{Duration, Schedule};
-use rebound_server::sentinel::{Release, Way};
+use rebound_server::sentinel::{FailoverMode, SentinelRelease};
 
 /// A scenario: servers, network, clients, faults and expected results.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -277,7 +277,7 @@ pub struct SentinelSection {
     #[serde(default)]
     pub new: bool,
     /// Their release. Default `9.0`.
-    pub version: Option<Release>,
+    pub version: Option<SentinelRelease>,
     /// `down-after-milliseconds`: the silence after which a node is considered down. Default 30s.
     pub down_after: Option<Duration>,
     /// `failover-timeout`. Default 180s.
@@ -401,7 +401,7 @@ pub enum ActionSpec {
     Sentinel {
         /// The mode: `classic` (`SENTINEL FAILOVER`) or `coordinated` (with `COORDINATED`, since
         /// 9.0).
-        failover: Way,
+        failover: FailoverMode,
     },
     /// A network partition: every segment on the paths is lost for a while. Retransmissions
     /// continue.

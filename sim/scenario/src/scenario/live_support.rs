@@ -5,7 +5,7 @@ use super::plan::{
 };
 use super::request::request;
 use super::resolve::is_default_latency;
-use rebound_engine::{Distribution, Duration, Odds, Unnamed};
+use rebound_engine::{Distribution, Duration, Fallback, Probability};
 use rebound_net::{HostId, TcpTimers};
 use rebound_server::valkey::{Config, HASH_SLOTS, Parameter, Persistence};
 
@@ -26,7 +26,7 @@ const SCENARIO_CHOICES: [&str; 8] = [
 
 /// The fallback for choices that `choices` does not name, in a model run that mirrors a live one:
 /// the scenario's own choices take their defaults, and the seed decides the others.
-pub const LIVE_FALLBACK: Unnamed = Unnamed::SeededBut(&SCENARIO_CHOICES);
+pub const LIVE_FALLBACK: Fallback = Fallback::SeededBut(&SCENARIO_CHOICES);
 
 /// More clients than this would measure the machine that they share with the servers.
 const MAX_CLIENTS: u32 = 200;
@@ -77,7 +77,7 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveObstacle> {
         );
     }
     for (place, profile) in plan.network.profiles.iter().enumerate() {
-        if profile.loss != Odds::per_million(0) {
+        if profile.loss != Probability::per_million(0) {
             refuse("network".to_owned(), "a TCP proxy cannot drop segments");
         }
         // The default latency models hosts next to each other, which real servers are without a

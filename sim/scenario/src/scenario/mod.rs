@@ -40,7 +40,7 @@ pub use rebound_server::valkey::{behaviour_named, defect_named};
 
 pub use real::{Condition, RealPlan, ServerSetting};
 pub use rebound_server::text::{
-    cut, hint, is_unseen, nearest, no_such, plain, quoted, shell_path, shell_word,
+    escape, hint, is_unprintable, nearest, no_such, quoted, shell_path, shell_word, truncate,
 };
 pub use replay_command::replay_command;
 

@@ -4,7 +4,7 @@ use crate::scenario::external_clients::RecordedClients;
 use crate::scenario::{Plan, SENTINEL};
 use rebound_client::ClientId;
 use rebound_net::HostId;
-use rebound_server::sentinel::{Party, SentinelId};
+use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
 impl Plan {
@@ -72,18 +72,18 @@ impl<'a> Names<'a> {
     }
 
     /// Returns the name of a node or Sentinel.
-    pub fn party(&self, party: Party) -> String {
+    pub fn party(&self, party: InstanceId) -> String {
         match party {
-            Party::Node(node) => self.node(node).to_owned(),
-            Party::Sentinel(sentinel) => self.sentinel(sentinel),
+            InstanceId::Node(node) => self.node(node).to_owned(),
+            InstanceId::Sentinel(sentinel) => self.sentinel(sentinel),
         }
     }
 
     /// Returns the host of a node or Sentinel.
-    pub fn party_host(&self, party: Party) -> HostId {
+    pub fn party_host(&self, party: InstanceId) -> HostId {
         match party {
-            Party::Node(node) => self.plan.node_host(node),
-            Party::Sentinel(sentinel) => self.plan.sentinel_host(sentinel),
+            InstanceId::Node(node) => self.plan.node_host(node),
+            InstanceId::Sentinel(sentinel) => self.plan.sentinel_host(sentinel),
         }
     }
 

@@ -5,10 +5,10 @@ use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
 use super::real::RealPlan;
 use rebound_client::{ClientId, Policy, Workload};
-use rebound_engine::{Duration, Limits, Odds, Schedule, TieBreak, Time, Unnamed};
+use rebound_engine::{Duration, Fallback, Limits, Probability, Schedule, TieBreak, Time};
 use rebound_net::{Direction, HostId, PathProfile, TcpTimers};
 use rebound_server::sentinel::{
-    Note as SentinelNote, Party, SentinelCommand, SentinelConfig, SentinelId,
+    InstanceId, SentinelCommand, SentinelConfig, SentinelEvent, SentinelId,
 };
 use rebound_server::valkey::{
     Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, HashSlot, NodeId,
@@ -61,7 +61,7 @@ pub struct Plan {
     /// Fixed random choices, or `None` if the seed decides.
     pub choices: Option<Arc<Schedule>>,
     /// The fallback for choices that [`Plan::choices`] does not name.
-    pub unnamed: Unnamed,
+    pub unnamed: Fallback,
     /// The checks.
     pub checks: CheckConfig,
     /// The expected results of a sweep, by behaviour.
@@ -231,7 +231,7 @@ pub enum Trigger {
     /// A node has received this message and has not yet answered.
     Receives(NodeId, TriggerMessage),
     /// This Sentinel, or any for `None`, logs this event.
-    Says(Option<SentinelId>, SentinelNote),
+    Says(Option<SentinelId>, SentinelEvent),
     /// A real server meets the condition at this index of [`RealPlan::conditions`].
     Real(u16),
 }
@@ -266,7 +266,7 @@ pub enum PathFault {
     /// Every segment has this additional one-way delay.
     Spike(Duration),
     /// Segments are lost with this probability.
-    Loss(Odds),
+    Loss(Probability),
 }
 
 /// The action of a timeline step or a random fault.
@@ -296,7 +296,7 @@ pub enum Action {
     /// A dead process is started.
     Restart(NodeId),
     /// The wall clock of a real server's machine jumps by this many nanoseconds.
-    JumpClock(Party, i64),
+    JumpClock(InstanceId, i64),
 }
 
 impl Action {
@@ -356,7 +356,7 @@ pub struct Faults {
 #[derive(Clone, Debug)]
 pub struct FaultSpec {
     /// The probability that a run has it.
-    pub odds: Odds,
+    pub odds: Probability,
     /// The interval from which its start is drawn uniformly.
     pub between: (Time, Time),
     /// The interval from which its duration is drawn uniformly. That replaces the action's

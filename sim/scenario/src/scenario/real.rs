@@ -1,7 +1,7 @@
 //! The parts of a plan that only real servers use.
 
 use super::{Action, Plan, StepTiming, Trigger};
-use rebound_server::sentinel::Party;
+use rebound_server::sentinel::InstanceId;
 
 /// A line of a configuration file: a name and its value as the server will parse it.
 pub type ServerSetting = (String, String);
@@ -15,7 +15,7 @@ pub struct RealPlan {
     /// The `server_config` of the Sentinels.
     pub sentinel_settings: Vec<ServerSetting>,
     /// The conditions that [`Trigger::Real`] refers to, each with its process.
-    pub conditions: Vec<(Party, Condition)>,
+    pub conditions: Vec<(InstanceId, Condition)>,
 }
 
 /// An event that a step can wait for only on a real server.

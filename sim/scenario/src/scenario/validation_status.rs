@@ -1,7 +1,7 @@
 //! The versions whose rules have not been validated against real servers.
 
 use super::Plan;
-use rebound_server::valkey::{Base, Behaviour};
+use rebound_server::valkey::{BaseVersion, Behaviour};
 
 impl Plan {
     /// Names the first version of a run whose rules were never compared with real servers in this
@@ -12,17 +12,17 @@ impl Plan {
         }
         let own = self.nodes.iter().map(|node| node.behaviour);
         let bases = own.map(|own| own.map_or(behaviour.base, |own| own.base));
-        let unvalidated = |base: &Base| match base {
-            Base::V9_2 => true,
-            Base::V7_2_7 | Base::V8_1_1 => self.cluster.is_some(),
-            Base::V6_2_7
-            | Base::V6_2
-            | Base::V8_0_0Rc1
-            | Base::V8_0_1
-            | Base::V8_0_9
-            | Base::V8_1
-            | Base::V9_0
-            | Base::V9_1 => false,
+        let unvalidated = |base: &BaseVersion| match base {
+            BaseVersion::V9_2 => true,
+            BaseVersion::V7_2_7 | BaseVersion::V8_1_1 => self.cluster.is_some(),
+            BaseVersion::V6_2_7
+            | BaseVersion::V6_2
+            | BaseVersion::V8_0_0Rc1
+            | BaseVersion::V8_0_1
+            | BaseVersion::V8_0_9
+            | BaseVersion::V8_1
+            | BaseVersion::V9_0
+            | BaseVersion::V9_1 => false,
         };
         bases.into_iter().find(unvalidated).map(|base| {
             let clusters = match self.cluster {

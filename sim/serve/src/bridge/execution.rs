@@ -1,8 +1,10 @@
 //! The server side of the bridge: executes a real client's request once it reaches a simulated node
 //! or Sentinel.
 
-use rebound_sim::sentinel::Survey;
-use rebound_sim::valkey::{CallId, CommandKind, ErrorKind, Module, ModuleContext, Outcome, Reply};
+use rebound_sim::sentinel::SentinelInfo;
+use rebound_sim::valkey::{
+    CallId, CallOutcome, CommandKind, ErrorKind, Module, ModuleContext, Reply,
+};
 
 use super::{Bridge, Frontend};
 use crate::commands::{
@@ -53,7 +55,7 @@ impl<O: Frontend> Bridge<'_, O> {
     }
 
     /// Stores a handler's result, and returns the outcome that the model sees.
-    fn settle(&mut self, call: CallId, answer: HandlerResult) -> Outcome {
+    fn settle(&mut self, call: CallId, answer: HandlerResult) -> CallOutcome {
         let (frame, reply) = match answer {
             Ok(frame) => (frame, Reply::Module(call)),
             Err(CommandError::Usage(text)) => (Frame::Error(text), Reply::Module(call)),
@@ -68,7 +70,7 @@ impl<O: Frontend> Bridge<'_, O> {
             Err(CommandError::Deferred(outcome)) => return outcome,
         };
         self.prepare(call, frame);
-        Outcome::Reply(reply)
+        CallOutcome::Reply(reply)
     }
 
     fn check_admission(&mut self, id: CallId, server: ServerIdentity) -> Option<ErrorKind> {
@@ -78,7 +80,7 @@ impl<O: Frontend> Bridge<'_, O> {
             return Some(ErrorKind::UnknownCommand);
         }
         let failure = call.admit(spec).err()?;
-        let Outcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure)) else {
+        let CallOutcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure)) else {
             unreachable!("a refusal is an error");
         };
         Some(error)
@@ -90,7 +92,7 @@ impl<O: Frontend> Bridge<'_, O> {
         id: CallId,
         server: ServerIdentity,
         act: impl FnOnce(&mut CommandCall, &ServedCommand) -> HandlerResult,
-    ) -> (Outcome, Option<ConnectionMode>) {
+    ) -> (CallOutcome, Option<ConnectionMode>) {
         let is_full = self.is_full();
         let (mut call, spec) = self.context_of(id, server);
         let before = call.client.mode.clone();
@@ -104,7 +106,7 @@ impl<O: Frontend> Bridge<'_, O> {
         (self.settle(id, answer), mode)
     }
 
-    pub(super) fn execute_on_sentinel(&mut self, id: CallId, sentinel: &Survey) -> bool {
+    pub(super) fn execute_on_sentinel(&mut self, id: CallId, sentinel: &SentinelInfo) -> bool {
         let server = ServerIdentity {
             behaviour: self.setting.behaviour,
             role: None,
@@ -128,7 +130,7 @@ impl<O: Frontend> Module for Bridge<'_, O> {
         self.check_admission(call, ServerIdentity::of(node))
     }
 
-    fn call(&mut self, id: CallId, node: &mut ModuleContext) -> Outcome {
+    fn call(&mut self, id: CallId, node: &mut ModuleContext) -> CallOutcome {
         if self.transcript.exchange(id).kind == CommandKind::Exec {
             self.prepared.entry(id).or_default().queued = node.queued();
         }

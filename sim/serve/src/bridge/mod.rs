@@ -13,10 +13,10 @@ pub(crate) use replay::{RecordedSession, ReplayFrontend};
 use std::collections::BTreeMap;
 
 use rebound_engine::{Duration, Time};
-use rebound_net::Closing;
+use rebound_net::CloseReason;
 use rebound_sim::client::{ConnSlot, Effect, Input};
-use rebound_sim::guests::{Effects, Guests, RealReply, RealServer};
-use rebound_sim::sentinel::Survey;
+use rebound_sim::scenario::external_clients::{Effects, ExternalClients, RealReply, RealServer};
+use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::trace::Sink;
 use rebound_sim::valkey::{Addr, CallId, Command, CommandKind, Request, Tag};
 use rebound_sim::world::Runner;
@@ -52,7 +52,7 @@ pub(crate) trait Frontend {
     fn send(&mut self, connection: u32, bytes: &[u8]);
 
     /// Reports that the server has closed a connection.
-    fn hang_up(&mut self, _connection: u32, _how: Closing) {}
+    fn hang_up(&mut self, _connection: u32, _how: CloseReason) {}
 
     /// Reports that a request has received its reply.
     fn on_reply(&mut self, _: &ClientConnection, _: &WireExchange) {}
@@ -111,7 +111,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
     pub(crate) fn run(setting: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
         let mut bridge = Bridge::new(setting, const { &Reconstruction::NONE }, frontend);
         let mut runner = Runner::new(RecordedSession::empty_plan(setting), setting.behaviour);
-        runner.host(setting.seed, &mut bridge, sink);
+        runner.run_with_external(setting.seed, &mut bridge, sink);
         bridge
     }
 
@@ -242,7 +242,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
         self.record_channel_changes(conn, (&before, &ConnectionMode::default()), gone);
     }
 
-    fn hang_up(&mut self, conn: u32, how: Closing, effects: &mut Effects) {
+    fn hang_up(&mut self, conn: u32, how: CloseReason, effects: &mut Effects) {
         self.frontend.hang_up(conn, how);
         self.close(conn, ClosedBy::Server, effects);
     }
@@ -270,7 +270,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
     }
 }
 
-impl<O: Frontend> Guests for Bridge<'_, O> {
+impl<O: Frontend> ExternalClients for Bridge<'_, O> {
     fn next_step(&mut self, now: Time, until: Time, listening: &[bool]) -> Option<Time> {
         self.transcript.latest.at = now;
         let status = BridgeStatus {
@@ -316,7 +316,9 @@ impl<O: Frontend> Guests for Bridge<'_, O> {
                     self.forward(*call, effects);
                 }
             }
-            Input::ConnectFailed(ConnSlot(conn), _) => self.hang_up(conn, Closing::Reset, effects),
+            Input::ConnectFailed(ConnSlot(conn), _) => {
+                self.hang_up(conn, CloseReason::Reset, effects)
+            }
             Input::Closed(ConnSlot(conn), how) => self.hang_up(conn, how, effects),
             Input::Reply(ConnSlot(conn), Tag::PUSHED, reply) => self.deliver_push(conn, reply),
             Input::Reply(ConnSlot(conn), _, reply) => self.deliver_reply(conn, reply, effects),
@@ -326,7 +328,7 @@ impl<O: Frontend> Guests for Bridge<'_, O> {
         }
     }
 
-    fn call_sentinel(&mut self, call: CallId, sentinel: &Survey<'_>) -> bool {
+    fn call_sentinel(&mut self, call: CallId, sentinel: &SentinelInfo<'_>) -> bool {
         self.execute_on_sentinel(call, sentinel)
     }
 

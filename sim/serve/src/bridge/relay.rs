@@ -6,8 +6,8 @@
 use std::collections::VecDeque;
 
 use rebound_sim::client::ConnSlot;
-use rebound_sim::guests::{RealReply, RealServer};
 use rebound_sim::real::simulated_ip;
+use rebound_sim::scenario::external_clients::{RealReply, RealServer};
 use rebound_sim::valkey::{CallId, Command, Reply, Request};
 
 use super::{Bridge, Frontend};

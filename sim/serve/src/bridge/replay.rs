@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_sim::guests::{Departure, Guest, Guests, Visit};
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::external_clients::{
+    ClientExit, ExternalClient, ExternalClients, RecordedClients,
+};
 use rebound_sim::valkey::{CallId, WriteId};
 
 use super::{Bridge, BridgeStatus, Frontend};
@@ -71,7 +73,7 @@ impl RecordedSession {
             channels: BTreeMap::new(),
             cut_short: None,
         };
-        let all = Guest {
+        let all = ExternalClient {
             name: "clients".to_owned(),
             readonly: false,
         };
@@ -79,8 +81,8 @@ impl RecordedSession {
     }
 }
 
-impl Visit for RecordedSession {
-    fn guests(&self) -> Box<dyn Guests + '_> {
+impl RecordedClients for RecordedSession {
+    fn guests(&self) -> Box<dyn ExternalClients + '_> {
         Box::new(Bridge::new(
             &self.setting,
             &self.reconstruction,
@@ -117,7 +119,7 @@ impl Visit for RecordedSession {
         self.channels.get(&channel).map(String::as_str)
     }
 
-    fn departures(&self) -> &[Departure] {
+    fn departures(&self) -> &[ClientExit] {
         &self.reconstruction.departures
     }
 

@@ -1,7 +1,7 @@
 //! The client side of the bridge: encodes a reply once it has crossed the simulated network.
 
-use rebound_net::Closing;
-use rebound_sim::guests::Effects;
+use rebound_net::CloseReason;
+use rebound_sim::scenario::external_clients::Effects;
 use rebound_sim::valkey::{CallId, Reply};
 
 use super::{Bridge, Frontend};
@@ -69,7 +69,7 @@ impl<O: Frontend> Bridge<'_, O> {
         } else {
             let frame = self.frame(conn, call, reply);
             if frame.size() > MAX_REPLY_BYTES {
-                return self.hang_up(conn, Closing::Reset, effects);
+                return self.hang_up(conn, CloseReason::Reset, effects);
             }
             self.send(conn, &frame);
             frame.summary()
@@ -80,7 +80,7 @@ impl<O: Frontend> Bridge<'_, O> {
         let connection = &self.transcript.connections[conn as usize];
         self.frontend.on_reply(connection, exchange);
         if connection.is_quitting && connection.unanswered.is_empty() {
-            self.frontend.hang_up(conn, Closing::Fin);
+            self.frontend.hang_up(conn, CloseReason::Fin);
             self.close(conn, ClosedBy::Client, effects);
         }
     }

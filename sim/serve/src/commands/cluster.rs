@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{
-    Addr, Base, ClusterHealth, ClusterMember, ClusterSurvey, Command, ErrorKind, HashSlot, NodeId,
-    Reply,
+    Addr, BaseVersion, ClusterHealth, ClusterInfo, ClusterMember, Command, ErrorKind, HashSlot,
+    NodeId, Reply,
 };
 
 use super::{CommandCall, HandlerResult, Node, native};
 use crate::config::HOST;
 use crate::resp::Frame;
 
-fn survey(node: &Node) -> Result<ClusterSurvey, ErrorKind> {
+fn survey(node: &Node) -> Result<ClusterInfo, ErrorKind> {
     node.cluster().ok_or(ErrorKind::ClusterDisabled)
 }
 
@@ -96,7 +96,7 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             ("slots", Frame::array(ends.map(Frame::number))),
             ("nodes", Frame::array(members.iter().map(described))),
         ];
-        if call.server.behaviour.base >= Base::V9_1 {
+        if call.server.behaviour.base >= BaseVersion::V9_1 {
             fields.push(("id", Frame::text(cluster_id(*shard))));
         }
         Frame::Map(fields)

@@ -1,6 +1,6 @@
 //! Connection commands such as `HELLO`, `AUTH` and `CLIENT` (networking.c, acl.c).
 
-use rebound_sim::valkey::{Addr, Base, Command, ErrorKind, Role};
+use rebound_sim::valkey::{Addr, BaseVersion, Command, ErrorKind, Role};
 
 use super::lookup::wrong_arity;
 use super::store::DATABASES;
@@ -130,7 +130,7 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
         call.client.rename(name);
     }
     call.client.mode.protocol = protocol;
-    let is_valkey = call.server.behaviour.base >= Base::V8_0_0Rc1;
+    let is_valkey = call.server.behaviour.base >= BaseVersion::V8_0_0Rc1;
     let mut fields = vec![
         (
             "server",
@@ -180,7 +180,7 @@ pub(super) fn echo(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
 pub(super) fn select(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
     let database = integer(&call.args[1])?;
     let in_cluster = call.setting.plan.cluster.is_some();
-    if in_cluster && database != 0 && call.server.behaviour.base < Base::V9_0 {
+    if in_cluster && database != 0 && call.server.behaviour.base < BaseVersion::V9_0 {
         return Err(CommandError::err("SELECT is not allowed in cluster mode"));
     }
     // `cluster-databases` defaults to 1 (9.0).

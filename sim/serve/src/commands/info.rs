@@ -1,7 +1,7 @@
 //! `INFO`, `ROLE` and `TIME` (`genValkeyInfoString`, server.c; `roleCommand`, replication.c).
 //! Fields that the model has no value for are omitted.
 
-use rebound_sim::valkey::{AddressBook, Base, LinkState, NodeId, ReplId, ReplicationSurvey};
+use rebound_sim::valkey::{AddressBook, BaseVersion, LinkState, NodeId, ReplId, ReplicationInfo};
 
 use super::{CommandCall, HandlerResult, Node, long_id};
 use crate::config::HOST;
@@ -14,15 +14,17 @@ impl CommandCall<'_> {
     /// Returns the version number of a release with the server's behaviour.
     pub(super) fn version(&self) -> &'static str {
         match self.server.behaviour.base {
-            Base::V6_2 => "6.2.14",
-            Base::V8_0_0Rc1 => "7.9.240",
-            Base::V8_1 => "8.1.8",
-            Base::V9_0 => "9.0.5",
-            Base::V9_1 => "9.1.2",
-            Base::V9_2 => "9.2.0",
-            base @ (Base::V6_2_7 | Base::V7_2_7 | Base::V8_0_1 | Base::V8_0_9 | Base::V8_1_1) => {
-                base.name()
-            }
+            BaseVersion::V6_2 => "6.2.14",
+            BaseVersion::V8_0_0Rc1 => "7.9.240",
+            BaseVersion::V8_1 => "8.1.8",
+            BaseVersion::V9_0 => "9.0.5",
+            BaseVersion::V9_1 => "9.1.2",
+            BaseVersion::V9_2 => "9.2.0",
+            base @ (BaseVersion::V6_2_7
+            | BaseVersion::V7_2_7
+            | BaseVersion::V8_0_1
+            | BaseVersion::V8_0_9
+            | BaseVersion::V8_1_1) => base.name(),
         }
     }
 
@@ -36,7 +38,7 @@ impl CommandCall<'_> {
 
     pub(super) fn server_section(&self, run_id: &str, port: u16) -> InfoSection {
         let (base, version) = (self.server.behaviour.base, self.version());
-        let mut lines = if base < Base::V7_2_7 {
+        let mut lines = if base < BaseVersion::V7_2_7 {
             vec![format!("redis_version:{version}")]
         } else {
             vec![
@@ -45,7 +47,7 @@ impl CommandCall<'_> {
                 format!("valkey_version:{version}"),
             ]
         };
-        let prefix = if base < Base::V8_0_0Rc1 {
+        let prefix = if base < BaseVersion::V8_0_0Rc1 {
             "redis"
         } else {
             "server"
@@ -96,7 +98,7 @@ pub(super) fn run_id(node: NodeId, process: u32) -> String {
     long_id(u64::from(process) << 16 | u64::from(node.0))
 }
 
-fn replication(call: &CommandCall, node: &Node, survey: &ReplicationSurvey) -> Vec<String> {
+fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec<String> {
     let (server, config, link) = (node.server(), node.config(), survey.belief.link);
     let mut lines = Vec::new();
     if let Some(primary) = server.primary() {

@@ -1,6 +1,6 @@
 //! `COMMAND` (server.c), from which libraries learn the positions of keys.
 
-use rebound_sim::valkey::{Base, Flags};
+use rebound_sim::valkey::{BaseVersion, Flags};
 
 use super::lookup::lookup;
 use super::table::{KeySpec, ServedCommand};
@@ -61,7 +61,7 @@ fn describe(call: &CommandCall, name: &'static str) -> Frame {
     let mut fields = vec![Frame::text(name), Frame::Integer(arity), set];
     fields.extend(keys.range().map(Frame::Integer));
     fields.push(Frame::Set(Vec::new()));
-    if call.server.behaviour.base >= Base::V7_2_7 {
+    if call.server.behaviour.base >= BaseVersion::V7_2_7 {
         let is_own =
             |spec: &&ServedCommand| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
         let subcommands = call.commands().filter(is_own);

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use rebound_sim::valkey::{ErrorKind, Outcome};
+use rebound_sim::valkey::{CallOutcome, ErrorKind};
 
 use super::lookup::wrong_arity;
 use super::store::{List, ValueObject};
@@ -78,7 +78,10 @@ fn timeout(arg: &Arg) -> Result<u32, CommandError> {
 fn block(call: &mut CommandCall, keys: &[Arg], timeout_ms: u32) -> HandlerResult {
     let keys = keys.iter().map(|key| call.key(key));
     let keys = keys.collect::<Result<_, _>>()?;
-    Err(CommandError::Deferred(Outcome::Block { keys, timeout_ms }))
+    Err(CommandError::Deferred(CallOutcome::Block {
+        keys,
+        timeout_ms,
+    }))
 }
 
 /// `LPUSH` and `RPUSH`

@@ -1,7 +1,7 @@
 //! Command lookup and the checks that precede the gates (`lookupCommand`, `commandCheckExistence`,
 //! `commandCheckArity` and `authRequired`, server.c).
 
-use rebound_sim::valkey::{Base, Behaviour, CommandKind, ErrorKind};
+use rebound_sim::valkey::{BaseVersion, Behaviour, CommandKind, ErrorKind};
 
 use super::table::{Handler, ServedCommand, TABLE};
 use super::{CommandCall, CommandError};
@@ -62,7 +62,7 @@ impl ServedCommand {
         match self.name {
             "client|capa" => behaviour.capa,
             "client|setinfo" | "command|docs" | "cluster|shards" | "eval_ro" | "evalsha_ro" => {
-                behaviour.base >= Base::V7_2_7
+                behaviour.base >= BaseVersion::V7_2_7
             }
             _ => true,
         }
@@ -101,7 +101,7 @@ impl CommandCall<'_> {
         };
         let exempt = spec.is_some_and(|spec| matches!(spec.kind, Auth | Hello | Quit | Reset));
         // 9.0 checks authentication first (PR 1475).
-        let asks = checked.is_ok() || self.server.behaviour.base >= Base::V9_0;
+        let asks = checked.is_ok() || self.server.behaviour.base >= BaseVersion::V9_0;
         if self.auth_required() && asks && !exempt {
             let error = ErrorKind::NoAuth;
             return Err(CommandError::Refused(error, error.text()[1..].to_owned()));
@@ -111,7 +111,7 @@ impl CommandCall<'_> {
 
     fn unknown(&self) -> CommandError {
         let (name, arguments) = (&self.args[0], &self.args[1..]);
-        let is_6_2 = self.server.behaviour.base < Base::V7_2_7;
+        let is_6_2 = self.server.behaviour.base < BaseVersion::V7_2_7;
         let mut what = name.to_string().to_ascii_uppercase();
         let text = if self.server.server_kind().subcommands(name).next().is_some() {
             let Some(second) = arguments.first() else {

@@ -25,9 +25,9 @@ pub(crate) use sentinel::event;
 pub(crate) use store::ContentStore;
 pub(crate) use table::ServedCommand;
 
-use rebound_sim::sentinel::Survey;
+use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{
-    Behaviour, Command, ErrorKind, ModuleContext as Node, Outcome, Reply, Role,
+    Behaviour, CallOutcome, Command, ErrorKind, ModuleContext as Node, Reply, Role,
 };
 
 use self::table::Handler;
@@ -52,7 +52,11 @@ impl CommandCall<'_> {
         }
     }
 
-    pub(crate) fn on_sentinel(&mut self, spec: &ServedCommand, sentinel: &Survey) -> HandlerResult {
+    pub(crate) fn on_sentinel(
+        &mut self,
+        spec: &ServedCommand,
+        sentinel: &SentinelInfo,
+    ) -> HandlerResult {
         match spec.handler {
             Handler::Sentinel(handler) => handler(self, sentinel),
             Handler::Both(handler) => handler(self),
@@ -101,7 +105,7 @@ pub(crate) enum CommandError {
     /// Rebound does not implement `what`, which Valkey may or may not have.
     Unknown { what: String, text: String },
     /// The model completes the command, for example by blocking.
-    Deferred(Outcome),
+    Deferred(CallOutcome),
 }
 
 impl CommandError {

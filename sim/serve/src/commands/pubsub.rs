@@ -1,6 +1,6 @@
 //! Pub/sub commands (pubsub.c).
 
-use rebound_sim::valkey::Base;
+use rebound_sim::valkey::BaseVersion;
 use rpds::RedBlackTreeSet;
 
 use super::{CommandCall, CommandError, HandlerResult, Node, glob};
@@ -66,7 +66,7 @@ pub(super) fn subscribe(call: &mut CommandCall) -> HandlerResult {
 /// `UNSUBSCRIBE` and `PUNSUBSCRIBE`
 pub(super) fn unsubscribe(call: &mut CommandCall) -> HandlerResult {
     // Recorded from 8.0.1. 8.1.1 sends a confirmation, as Redis does.
-    if call.server.behaviour.base == Base::V8_0_1 && !call.client.mode.is_subscriber() {
+    if call.server.behaviour.base == BaseVersion::V8_0_1 && !call.client.mode.is_subscriber() {
         let name = call.args[0].keyword();
         return Err(CommandError::Usage(format!(
             "NOSUB '{name}' command executed not in subscribed mode"

@@ -1,7 +1,7 @@
 //! `EVAL` and `SCRIPT` (eval.c, script.c). Scripts matter in a failover because the gates cannot
 //! see what they do, and because the new primary does not have them.
 
-use rebound_sim::valkey::{Base, CommandKind, ErrorKind, Flags, NodeId};
+use rebound_sim::valkey::{BaseVersion, CommandKind, ErrorKind, Flags, NodeId};
 
 use super::lookup::{ServerKind, lookup};
 use super::lua::{self, Expression};
@@ -96,7 +96,7 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (name, base) = (call.args[0].keyword(), call.server.behaviour.base);
     let source = if name.contains("sha") {
         cached(call, node, &call.args[1]).ok_or_else(|| {
-            let advice = if base < Base::V8_0_0Rc1 {
+            let advice = if base < BaseVersion::V8_0_0Rc1 {
                 " Please use EVAL."
             } else {
                 ""
@@ -179,14 +179,19 @@ impl RunningScript<'_> {
 
     /// Appends the position to an error that ends the script. 9.1 omits the SHA1. Nothing is
     /// appended for 6.2, whose errors begin with the position.
-    fn with_position(&self, mut failure: CommandError, line: usize, base: Base) -> CommandError {
+    fn with_position(
+        &self,
+        mut failure: CommandError,
+        line: usize,
+        base: BaseVersion,
+    ) -> CommandError {
         if let CommandError::Usage(text)
         | CommandError::Refused(_, text)
         | CommandError::Unknown { text, .. } = &mut failure
         {
-            if base >= Base::V9_1 {
+            if base >= BaseVersion::V9_1 {
                 *text += &format!(" script: on @user_script:{line}.");
-            } else if base >= Base::V7_2_7 {
+            } else if base >= BaseVersion::V7_2_7 {
                 *text += &format!(" script: {}, on @user_script:{line}.", self.sha);
             }
         }

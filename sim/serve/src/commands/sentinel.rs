@@ -2,7 +2,9 @@
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::MONITORED;
-use rebound_sim::sentinel::{self, Note, Party, SentinelId, Survey, Watched};
+use rebound_sim::sentinel::{
+    self, InstanceId, InstanceInfo, SentinelEvent, SentinelId, SentinelInfo,
+};
 use rebound_sim::valkey::{AddressBook, Role};
 
 use super::info::run_id;
@@ -14,25 +16,32 @@ fn id(sentinel: SentinelId) -> String {
     long_id(u64::from(sentinel.0) + 1)
 }
 
-fn port(setting: &SessionConfig, who: Party) -> u16 {
+fn port(setting: &SessionConfig, who: InstanceId) -> u16 {
     setting.port(match who {
-        Party::Node(node) => AddressBook::of(node),
-        Party::Sentinel(sentinel) => setting.plan.sentinel_address(sentinel),
+        InstanceId::Node(node) => AddressBook::of(node),
+        InstanceId::Sentinel(sentinel) => setting.plan.sentinel_address(sentinel),
     })
 }
 
 /// Returns an instance's type and name, as Sentinel prints them.
-fn instance(setting: &SessionConfig, who: Party, primary: Party) -> (&'static str, String) {
+fn instance(
+    setting: &SessionConfig,
+    who: InstanceId,
+    primary: InstanceId,
+) -> (&'static str, String) {
     match who {
-        Party::Node(_) if who == primary => ("master", MONITORED.to_owned()),
-        Party::Node(_) => ("slave", format!("{HOST}:{}", port(setting, who))),
-        Party::Sentinel(sentinel) => ("sentinel", id(sentinel)),
+        InstanceId::Node(_) if who == primary => ("master", MONITORED.to_owned()),
+        InstanceId::Node(_) => ("slave", format!("{HOST}:{}", port(setting, who))),
+        InstanceId::Sentinel(sentinel) => ("sentinel", id(sentinel)),
     }
 }
 
 /// Returns the channel and the message of a Sentinel event.
-pub(crate) fn event(setting: &SessionConfig, answer: sentinel::Answer) -> Option<(Arg, Arg)> {
-    let sentinel::Answer::Event {
+pub(crate) fn event(
+    setting: &SessionConfig,
+    answer: sentinel::SentinelReply,
+) -> Option<(Arg, Arg)> {
+    let sentinel::SentinelReply::Event {
         what,
         primary,
         about,
@@ -41,17 +50,19 @@ pub(crate) fn event(setting: &SessionConfig, answer: sentinel::Answer) -> Option
     else {
         return None;
     };
-    let primary = Party::Node(primary);
+    let primary = InstanceId::Node(primary);
     let (kind, name) = instance(setting, about, primary);
     let [at, primary_at] = [about, primary].map(|who| format!("{HOST} {}", port(setting, who)));
     let quorum = setting.plan.sentinel.as_ref()?.config.quorum;
     let text = match (what, about == primary) {
-        (Note::SwitchPrimary, _) => format!("{MONITORED} {at} {primary_at}"),
-        (Note::NewEpoch, _) => number.to_string(),
-        (Note::VoteForLeader, _) => format!("{name} {number}"),
-        (Note::TiltBegins, _) => "#tilt mode entered".to_owned(),
-        (Note::TiltEnds, _) => "#tilt mode exited".to_owned(),
-        (Note::ObjectivelyDown, _) => format!("{kind} {name} {at} #quorum {number}/{quorum}"),
+        (SentinelEvent::SwitchPrimary, _) => format!("{MONITORED} {at} {primary_at}"),
+        (SentinelEvent::NewEpoch, _) => number.to_string(),
+        (SentinelEvent::VoteForLeader, _) => format!("{name} {number}"),
+        (SentinelEvent::TiltBegins, _) => "#tilt mode entered".to_owned(),
+        (SentinelEvent::TiltEnds, _) => "#tilt mode exited".to_owned(),
+        (SentinelEvent::ObjectivelyDown, _) => {
+            format!("{kind} {name} {at} #quorum {number}/{quorum}")
+        }
         (_, true) => format!("{kind} {name} {at}"),
         (_, false) => format!("{kind} {name} {at} @ {MONITORED} {primary_at}"),
     };
@@ -59,12 +70,12 @@ pub(crate) fn event(setting: &SessionConfig, answer: sentinel::Answer) -> Option
 }
 
 /// `addReplySentinelValkeyInstance`
-fn describe(call: &CommandCall, survey: &Survey, entry: &Watched) -> Frame {
+fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> Frame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
     let (setting, config) = (call.setting, survey.config);
     let process = match entry.who {
-        Party::Node(node) => entry.run_id.map(|process| run_id(node, process)),
-        Party::Sentinel(sentinel) => Some(id(sentinel)),
+        InstanceId::Node(node) => entry.run_id.map(|process| run_id(node, process)),
+        InstanceId::Sentinel(sentinel) => Some(id(sentinel)),
     };
     let mut fields = vec![
         ("name", instance(setting, entry.who, survey.primary.who).1),
@@ -90,7 +101,7 @@ fn describe(call: &CommandCall, survey: &Survey, entry: &Watched) -> Frame {
             ("failover-timeout", ms(config.failover_timeout)),
             ("parallel-syncs", config.parallel_syncs.to_string()),
         ]);
-    } else if let Party::Node(_) = entry.who {
+    } else if let InstanceId::Node(_) = entry.who {
         let (follows, down_ms) = (entry.follows, i32::from(entry.link_down_seconds) * 1_000);
         let is_up = follows.is_some() && down_ms == 0;
         fields.extend([
@@ -127,16 +138,16 @@ fn check_name(call: &CommandCall) -> Result<(), CommandError> {
     }
 }
 
-pub(super) fn primaries(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
+pub(super) fn primaries(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
     Ok(Frame::array([describe(call, survey, &survey.primary)]))
 }
 
-pub(super) fn primary(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
+pub(super) fn primary(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
     check_name(call)?;
     Ok(describe(call, survey, &survey.primary))
 }
 
-pub(super) fn replicas(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
+pub(super) fn replicas(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
     check_name(call)?;
     Ok(Frame::array(
         survey
@@ -146,7 +157,7 @@ pub(super) fn replicas(call: &mut CommandCall, survey: &Survey) -> HandlerResult
     ))
 }
 
-pub(super) fn sentinels(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
+pub(super) fn sentinels(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
     check_name(call)?;
     Ok(Frame::array(
         survey
@@ -156,24 +167,24 @@ pub(super) fn sentinels(call: &mut CommandCall, survey: &Survey) -> HandlerResul
     ))
 }
 
-pub(super) fn address(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
-    let port = port(call.setting, Party::Node(survey.address));
+pub(super) fn address(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
+    let port = port(call.setting, InstanceId::Node(survey.address));
     let address = Frame::array([Frame::text(HOST), Frame::text(port)]);
     Ok(check_name(call).map_or(Frame::NullArray, |()| address))
 }
 
-pub(super) fn myid(_: &mut CommandCall, survey: &Survey) -> HandlerResult {
+pub(super) fn myid(_: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
     Ok(Frame::text(id(survey.id)))
 }
 
-pub(super) fn role(_: &mut CommandCall, _: &Survey) -> HandlerResult {
+pub(super) fn role(_: &mut CommandCall, _: &SentinelInfo) -> HandlerResult {
     Ok(Frame::array([
         Frame::text("sentinel"),
         Frame::array([Frame::text(MONITORED)]),
     ]))
 }
 
-pub(super) fn info(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
+pub(super) fn info(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
     let status = match survey.primary.flags[..] {
         [_, "o_down", ..] => "odown",
         ["s_down", ..] => "sdown",
@@ -189,7 +200,7 @@ pub(super) fn info(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
             survey.sentinels.len() + 1,
         ),
     ];
-    let own = port(call.setting, Party::Sentinel(survey.id));
+    let own = port(call.setting, InstanceId::Sentinel(survey.id));
     Ok(call.sections(&[
         call.server_section(&id(survey.id), own),
         ("Sentinel", lines),

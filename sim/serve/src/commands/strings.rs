@@ -1,6 +1,6 @@
 //! String and counter commands (t_string.c).
 
-use rebound_sim::valkey::{Base, ErrorKind};
+use rebound_sim::valkey::{BaseVersion, ErrorKind};
 
 use super::keys::ExpiryFormat;
 use super::lookup::wrong_arity;
@@ -33,7 +33,7 @@ struct SetOptions<'a> {
 
 impl<'a> SetOptions<'a> {
     /// `parseExtendedStringArgumentsOrReply`: an option may be repeated, but not contradicted.
-    fn parse(args: &'a [Arg], base: Base) -> Option<SetOptions<'a>> {
+    fn parse(args: &'a [Arg], base: BaseVersion) -> Option<SetOptions<'a>> {
         let (mut options, mut args) = (SetOptions::default(), args.iter());
         while let Some(arg) = args.next() {
             match (&*arg.keyword(), options.condition, options.lifetime) {
@@ -44,7 +44,7 @@ impl<'a> SetOptions<'a> {
                 ("xx", None | Some(SetCondition::Present), _) => {
                     options.condition = Some(SetCondition::Present)
                 }
-                ("ifeq", None, _) if base >= Base::V8_1_1 => {
+                ("ifeq", None, _) if base >= BaseVersion::V8_1_1 => {
                     options.condition = Some(SetCondition::Equal(args.next()?));
                 }
                 ("keepttl", _, None | Some(SetExpiry::Kept)) => {

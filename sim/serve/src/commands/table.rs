@@ -1,7 +1,7 @@
 //! The table of commands for real clients (8.0.1, src/commands/*.json). A command's flags are those
 //! of its kind in the model's command table.
 
-use rebound_sim::sentinel::Survey;
+use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::CommandKind;
 
 use super::{
@@ -26,7 +26,7 @@ pub(crate) struct ServedCommand {
 #[derive(Copy, Clone, Debug)]
 pub(crate) enum Handler {
     Node(fn(&mut CommandCall, &mut Node) -> HandlerResult),
-    Sentinel(fn(&mut CommandCall, &Survey) -> HandlerResult),
+    Sentinel(fn(&mut CommandCall, &SentinelInfo) -> HandlerResult),
     Both(fn(&mut CommandCall) -> HandlerResult),
 }
 

@@ -1,6 +1,6 @@
 //! Transactions and `WAIT`, which the model implements (multi.c, replication.c).
 
-use rebound_sim::valkey::{Command, Outcome};
+use rebound_sim::valkey::{CallOutcome, Command};
 
 use super::{CommandCall, CommandError, HandlerResult, Node, integer, native};
 use crate::resp::Frame;
@@ -10,7 +10,7 @@ pub(super) fn multi(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 pub(super) fn exec(_: &mut CommandCall, _: &mut Node) -> HandlerResult {
-    Err(CommandError::Deferred(Outcome::Execute(Command::Exec)))
+    Err(CommandError::Deferred(CallOutcome::Execute(Command::Exec)))
 }
 
 pub(super) fn discard(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -42,7 +42,7 @@ pub(super) fn wait(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         },
     };
     if node.may_block() {
-        Err(CommandError::Deferred(Outcome::Execute(command)))
+        Err(CommandError::Deferred(CallOutcome::Execute(command)))
     } else {
         native(node, command)
     }

@@ -7,7 +7,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientId;
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Addr, Reply};
-use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
+use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 
 use crate::bridge::RecordedSession;
 use crate::config::SessionConfig;
@@ -24,21 +24,21 @@ pub(super) type LineSink<'a> = Cell<Option<&'a dyn Fn(StoryLine)>>;
 
 /// A sink that reports node, operator and fault events, as `rebound replay` does.
 pub(super) struct ServerCommentary<'a> {
-    run: Run,
+    run: RunState,
     story: Story,
-    filter: Filter,
+    filter: StoryFilter,
     line_sink: &'a LineSink<'a>,
 }
 
 impl<'a> ServerCommentary<'a> {
     pub(super) fn new(setting: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
         ServerCommentary {
-            run: Run::new(&RecordedSession::empty_plan(setting), setting.behaviour),
+            run: RunState::new(&RecordedSession::empty_plan(setting), setting.behaviour),
             story: Story::default(),
-            filter: Filter {
+            filter: StoryFilter {
                 kinds: vec![StoryKind::Node, StoryKind::Operator, StoryKind::Fault],
                 from,
-                ..Filter::story(vec![ClientId(0)])
+                ..StoryFilter::story(vec![ClientId(0)])
             },
             line_sink,
         }
@@ -50,7 +50,7 @@ impl Sink for ServerCommentary<'_> {
         if let Some(tell) = self.line_sink.get() {
             self.run.observe(record);
             self.story
-                .tell(&self.run, record, &self.filter)
+                .render(&self.run, record, &self.filter)
                 .into_iter()
                 .for_each(tell);
         }

@@ -6,7 +6,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use rebound_engine::Time;
-use rebound_net::Closing;
+use rebound_net::CloseReason;
 
 use super::Options;
 use super::commentary::{ClientCommentary, LineSink};
@@ -177,7 +177,7 @@ impl Frontend for LiveFrontend<'_> {
         self.sockets.send(connection, bytes);
     }
 
-    fn hang_up(&mut self, connection: u32, how: Closing) {
+    fn hang_up(&mut self, connection: u32, how: CloseReason) {
         self.sockets.hang_up(connection, how);
     }
 

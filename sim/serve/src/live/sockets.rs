@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
-use rebound_net::Closing;
+use rebound_net::CloseReason;
 use rebound_sim::valkey::ErrorKind::MaxClients;
 use socket2::SockRef;
 
@@ -31,7 +31,7 @@ struct Peer {
     reader: Option<RequestReader>,
     output: VecDeque<u8>,
     /// The server's close, which is passed on after the output.
-    closing: Option<Closing>,
+    closing: Option<CloseReason>,
 }
 
 impl Peer {
@@ -242,13 +242,13 @@ impl Sockets {
                 continue;
             };
             match (peer.flush(), peer.closing) {
-                (Err(_), _) | (Ok(true), Some(Closing::Fin)) => self.close(conn),
-                (Ok(_), Some(Closing::Reset | Closing::TimedOut)) => {
+                (Err(_), _) | (Ok(true), Some(CloseReason::Fin)) => self.close(conn),
+                (Ok(_), Some(CloseReason::Reset | CloseReason::TimedOut)) => {
                     // This fails only if the client has already gone.
                     let _ = SockRef::from(&peer.stream).set_linger(Some(Duration::ZERO));
                     self.close(conn);
                 }
-                (Ok(_), Some(Closing::Fin) | None) => {}
+                (Ok(_), Some(CloseReason::Fin) | None) => {}
             }
         }
     }
@@ -272,7 +272,7 @@ impl Sockets {
         }
     }
 
-    pub(super) fn hang_up(&mut self, conn: u32, how: Closing) {
+    pub(super) fn hang_up(&mut self, conn: u32, how: CloseReason) {
         if let Some(peer) = self.peers.get_mut(&conn) {
             peer.closing = Some(how);
             self.writable.insert(conn);

@@ -15,7 +15,7 @@ use rebound_sim::client::{
     ClientEvent, ClientId, CommandOutcome, PendingCommand, ReadResult, WaitReason, WriteRange,
     WrittenKeys,
 };
-use rebound_sim::guests::{Departure, Guest};
+use rebound_sim::scenario::external_clients::{ClientExit, ExternalClient};
 use rebound_sim::valkey::{AddressBook, CallId, CommandKind, Tag, WriteId};
 
 use self::attempts::AttemptOutcome;
@@ -27,7 +27,7 @@ use crate::transcript::{InputMoment, SubscriptionEvent, Transcript};
 /// The clients and commands inferred from a transcript.
 #[derive(Debug)]
 pub(crate) struct Reconstruction {
-    pub guests: Vec<Guest>,
+    pub guests: Vec<ExternalClient>,
     pub history: KeyHistory,
     /// The client of each connection.
     owners: Vec<ClientId>,
@@ -35,7 +35,7 @@ pub(crate) struct Reconstruction {
     /// Sorted by moment.
     pub events: Vec<(InputMoment, ClientId, ClientEvent)>,
     pub repeats: BTreeMap<CallId, RepeatedWrite>,
-    pub departures: Vec<Departure>,
+    pub departures: Vec<ClientExit>,
     /// The digest of the replies in the transcript, which the second pass must reproduce.
     pub digest: Option<String>,
 }
@@ -66,7 +66,7 @@ impl Reconstruction {
         let attempts = attempts::attempts(transcript);
         let commands = resends::commands(transcript, &attempts);
         let (names, owners) = clients::clients(transcript, &commands);
-        let mut departures = vec![Departure::default(); names.len()];
+        let mut departures = vec![ClientExit::default(); names.len()];
         for (connection, owner) in transcript.connections.iter().zip(&owners) {
             let closed = connection
                 .closed
@@ -79,10 +79,13 @@ impl Reconstruction {
             .iter()
             .filter(|it| it.kind == CommandKind::ReadOnly);
         let readers: BTreeSet<ClientId> = said.map(|it| owners[it.connection as usize]).collect();
-        let guests = (0..).map(ClientId).zip(names).map(|(id, name)| Guest {
-            name,
-            readonly: readers.contains(&id),
-        });
+        let guests = (0..)
+            .map(ClientId)
+            .zip(names)
+            .map(|(id, name)| ExternalClient {
+                name,
+                readonly: readers.contains(&id),
+            });
         let mut known = Reconstruction {
             guests: guests.collect(),
             history: KeyHistory::of(transcript, &commands),

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use super::Arg;
-use rebound_sim::scenario::plain;
+use rebound_sim::scenario::escape;
 
 /// The protocol version of a connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -107,7 +107,7 @@ impl Frame {
     pub(crate) fn summary(&self) -> String {
         match self {
             Frame::Status(text) => format!("+{text}"),
-            Frame::Error(text) => format!("-{}", plain(text)),
+            Frame::Error(text) => format!("-{}", escape(text)),
             Frame::Integer(number) => format!(":{number}"),
             Frame::Bulk(arg) => format!("\"{arg}\""),
             Frame::Verbatim(_) => "a text".to_owned(),

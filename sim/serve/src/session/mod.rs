@@ -11,7 +11,7 @@ use rebound_engine::Time;
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, NoTrace, Record, Sink};
-use rebound_sim::valkey::{NodeId, Note, Role};
+use rebound_sim::valkey::{NodeId, Role, ServerEvent};
 
 use crate::bridge::{Bridge, RecordedSession, ReplayFrontend};
 use crate::config::SessionConfig;
@@ -126,13 +126,15 @@ struct LastPromotion {
 
 impl Sink for LastPromotion {
     fn record(&mut self, record: &Record) {
-        if let Event::Node(node, Note::Role { role, .. }) = record.event {
+        if let Event::Node(node, ServerEvent::Role { role, .. }) = record.event {
             if role == Role::Replica {
                 self.replicas.insert(node);
             } else if self.replicas.remove(&node) {
                 self.promoted = Some((record.at, node));
             }
-        } else if let Event::Fault { .. } | Event::Node(_, Note::Operator { .. }) = record.event {
+        } else if let Event::Fault { .. } | Event::Node(_, ServerEvent::Operator { .. }) =
+            record.event
+        {
             self.disturbed.get_or_insert(record.at);
         }
     }

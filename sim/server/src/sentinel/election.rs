@@ -7,7 +7,7 @@ use super::{
     elapsed_exceeds,
 };
 use crate::valkey::Command;
-use rebound_engine::{Calm, Duration, Time};
+use rebound_engine::{DefaultChoice, Duration, Time};
 
 /// A Sentinel's latest vote and, for a peer, its latest report on the primary.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -180,7 +180,7 @@ impl Sentinel {
     /// together do not collide again.
     pub(super) fn desynced_now(&self, ctx: &mut Context<'_>) -> Time {
         let most = self.config.timers.max_desync.as_nanos() / 1_000_000;
-        let default = Calm::Always(self.phase_offset(most));
+        let default = DefaultChoice::Always(self.phase_offset(most));
         let wait = (ctx.chooser).one_of(ctx.desync_stream, "election-wait", most, default);
         ctx.now + Duration::millis(wait)
     }

@@ -38,7 +38,7 @@ use self::election::VoteState;
 use self::failover::FailoverProgress;
 use self::instance::Instance;
 use crate::valkey::{ClientIndex, NodeId, Role};
-use rebound_engine::{Calm, Distribution, Duration, Time};
+use rebound_engine::{DefaultChoice, Distribution, Duration, Time};
 
 /// Sentinel's listening port (`REDIS_SENTINEL_PORT`).
 pub const PORT: u16 = 26379;
@@ -208,7 +208,7 @@ impl Sentinel {
                 }
                 self.ticked_at = ctx.now;
                 let tick = 1_000_000_000 / HZ;
-                let default = Calm::Always(self.phase_offset(tick));
+                let default = DefaultChoice::Always(self.phase_offset(tick));
                 let first = (ctx.chooser).one_of(ctx.tick_stream, "tick", tick, default);
                 ctx.effects.push(Effect::WakeAt(ctx.now + Duration(first)));
             }
@@ -258,7 +258,7 @@ impl Sentinel {
     /// differently.
     fn insert_at_random(&mut self, index: usize, ctx: &mut Context<'_>) {
         let positions = self.order.len() as u64 + 1;
-        let last = Calm::Always(positions - 1);
+        let last = DefaultChoice::Always(positions - 1);
         let position = (ctx.chooser).one_of(ctx.tick_stream, "turn", positions, last);
         self.order.insert(position as usize, index);
     }

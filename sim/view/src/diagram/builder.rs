@@ -8,13 +8,14 @@ use crate::format;
 use crate::run::{ChangedHost, CommandView, DialId, FlightId, NodeView, RunState};
 use crate::story::{Story, StoryFilter, StoryKind};
 use rebound_engine::{Duration, Time};
-use rebound_net::{Closing, ConnectFailure, HostId, Note as NetNote};
-use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_net::{CloseReason, ConnectFailure, HostId, TcpEvent as NetNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
-use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink, Wants};
+use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink, TraceLevel};
 use rebound_sim::valkey::{
-    Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Note as NodeNote, Reply, Role,
+    Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Reply, Role,
+    ServerEvent as NodeNote,
 };
 
 /// A candidate row, before folding.
@@ -366,8 +367,8 @@ fn status_of(node: &NodeView) -> HostStatus {
 }
 
 impl Sink for DiagramBuilder {
-    fn wants(&self) -> Wants {
-        Wants::Sendings
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Sendings
     }
 
     fn sent(&mut self, sending: &Sending) {
@@ -426,7 +427,7 @@ impl Sink for DiagramBuilder {
             } => {
                 if let Some(line) = text {
                     let label = format!("{} {}", what.name(), self.run.names().party(about));
-                    let (kind, label, look) = if what.is_of_process() {
+                    let (kind, label, look) = if what.is_process_event() {
                         (StoryKind::Fault, what.name().to_owned(), NoteStyle::Fault)
                     } else {
                         (StoryKind::Operator, label, NoteStyle::Operator)
@@ -550,7 +551,7 @@ impl DiagramBuilder {
                 }
             }
             NetNote::Closed { from, to, how, .. } => {
-                let shown = how != Closing::Fin || !self.filter.condensed;
+                let shown = how != CloseReason::Fin || !self.filter.condensed;
                 if let Some(line) = text.filter(|_| shown) {
                     let names = self.run.names();
                     let of = self.run.client_at(to).map(Owner::client);

@@ -3,14 +3,14 @@
 use super::{Arrow, ArrowStyle, NoteStyle};
 use crate::format::{self, Describe, RoleText};
 use rebound_engine::Duration;
-use rebound_net::{Closing, ConnectFailure};
+use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::scenario::Names;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{
     Addr, BusKind, ClusterEvent, ClusterHealth, Command, CommandKind, FailoverEnd, FailoverState,
-    LinkState, ManualEnd, Message, MigrationStep, NodeId, ProcessEvent, Redirect, ReplOp, Reply,
-    Role,
+    LinkState, ManualFailoverEnd, Message, MigrationStep, NodeId, ProcessEvent, Redirect, ReplOp,
+    Reply, Role,
 };
 
 /// Truncates `text` to [`Arrow::LABEL`] characters, ending in an ellipsis.
@@ -169,11 +169,11 @@ pub(super) fn cannot_connect(why: ConnectFailure) -> &'static str {
     }
 }
 
-pub(super) fn closed(other: &str, how: Closing) -> String {
+pub(super) fn closed(other: &str, how: CloseReason) -> String {
     match how {
-        Closing::Fin => format!("connection to {other} closed"),
-        Closing::Reset => format!("connection to {other} reset"),
-        Closing::TimedOut => format!("connection to {other} timed out"),
+        CloseReason::Fin => format!("connection to {other} closed"),
+        CloseReason::Reset => format!("connection to {other} reset"),
+        CloseReason::TimedOut => format!("connection to {other} timed out"),
     }
 }
 
@@ -222,8 +222,8 @@ pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Str
         }
         ClusterEvent::ManualFailoverStarted { .. } => "pauses writes".to_owned(),
         ClusterEvent::ManualFailoverEnded { how } => match how {
-            ManualEnd::Over => "manual failover over",
-            ManualEnd::TimedOut => "manual failover timed out",
+            ManualFailoverEnd::Over => "manual failover over",
+            ManualFailoverEnd::TimedOut => "manual failover timed out",
         }
         .to_owned(),
         ClusterEvent::EpochTaken { epoch, .. } => format!("takes epoch {epoch}"),

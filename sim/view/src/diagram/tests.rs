@@ -3,15 +3,15 @@
 use super::*;
 use crate::StoryFilter;
 use rebound_engine::Duration;
-use rebound_net::{ConnId, HostId, Note as NetNote};
+use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
 use rebound_sim::client::{
-    ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys,
+    ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
 };
 use rebound_sim::results::{MODEL, RunReport, Verdict};
 use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink};
 use rebound_sim::valkey::{
-    AddressBook, Behaviour, Belief, Command, CommandKind, Message, NodeId, Note as NodeNote,
-    Redirect, RedirectKind, Reply, Request, Tag, WriteId,
+    AddressBook, Behaviour, Command, CommandKind, Message, NodeId, Redirect, RedirectKind,
+    ReplicationStatus, Reply, Request, ServerEvent as NodeNote, Tag, WriteId,
 };
 
 const OLD: HostId = HostId(0);
@@ -141,14 +141,14 @@ impl Fixture {
                 },
                 from: AddressBook::of(NodeId(0)),
                 key: 0,
-                saw: Saw::Nothing,
+                saw: ReadResult::Nothing,
             },
         ));
     }
 
     fn redirected(&mut self, command: u32, hops: u32, from: HostId, to: HostId) {
         let addr = AddressBook::of(NodeId(to.0 as u16));
-        let redirect = Redirect::new(RedirectKind::Redirect, addr, Belief::default());
+        let redirect = Redirect::new(RedirectKind::Redirect, addr, ReplicationStatus::default());
         let reply = Reply::Redirect(redirect);
         let message = Message::Reply {
             tag: Tag::command(command),
@@ -165,7 +165,7 @@ impl Fixture {
                 via: RedirectKind::Redirect,
                 hops,
                 bounce: hops > 1,
-                belief: Belief::default(),
+                belief: ReplicationStatus::default(),
             },
         ));
     }
@@ -273,7 +273,7 @@ fn undelivered_messages_are_shown_as_lost() {
             conn: conn(0),
             from: APP,
             to: OLD,
-            how: rebound_net::Closing::Reset,
+            how: rebound_net::CloseReason::Reset,
         }));
         fixture.ask(NEW, 0);
         fixture.served(NEW, 0, 0);

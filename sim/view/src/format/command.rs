@@ -111,9 +111,9 @@ fn sync_slots(message: SyncSlots) -> String {
     format!("CLUSTER SYNCSLOTS {what}")
 }
 
-fn sentinel_query(names: Names<'_>, query: sentinel::Query) -> String {
+fn sentinel_query(names: Names<'_>, query: sentinel::SentinelQuery) -> String {
     match query {
-        sentinel::Query::IsPrimaryDown {
+        sentinel::SentinelQuery::IsPrimaryDown {
             primary,
             epoch,
             candidate,
@@ -122,9 +122,9 @@ fn sentinel_query(names: Names<'_>, query: sentinel::Query) -> String {
             let primary = host_and_port(names, AddressBook::of(primary));
             format!("SENTINEL is-master-down-by-addr {primary} {epoch} {candidate}")
         }
-        sentinel::Query::PrimaryAddress => {
+        sentinel::SentinelQuery::PrimaryAddress => {
             format!("SENTINEL get-master-addr-by-name {MONITORED}")
         }
-        sentinel::Query::Primaries => "SENTINEL masters".to_owned(),
+        sentinel::SentinelQuery::Primaries => "SENTINEL masters".to_owned(),
     }
 }

@@ -9,13 +9,13 @@ pub(super) use text::{Describe, TextWriter, append};
 
 use std::fmt::Write;
 
-use rebound_net::{Closing, ConnectFailure};
+use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::scenario::Names;
 use rebound_sim::sentinel;
 use rebound_sim::valkey::{
-    Addr, Belief, Elements, Epoch, FailoverEnd, FailoverState, Offset, Redirect, RedirectKind,
-    ReplId, Reply, Role, Value, WriteId,
+    Addr, Elements, Epoch, FailoverEnd, FailoverState, Offset, Redirect, RedirectKind, ReplId,
+    ReplicationStatus, Reply, Role, Value, WriteId,
 };
 
 /// Formats a count with its noun: `1 redirect`, `2 redirects`.
@@ -156,9 +156,9 @@ impl Describe for Addr {
     }
 }
 
-fn sentinel_reply(names: Names<'_>, answer: sentinel::Answer) -> String {
+fn sentinel_reply(names: Names<'_>, answer: sentinel::SentinelReply) -> String {
     match answer {
-        sentinel::Answer::PrimaryDown { down, vote } => {
+        sentinel::SentinelReply::PrimaryDown { down, vote } => {
             let down = if down { "down" } else { "up" };
             match vote {
                 Some(vote) => {
@@ -171,11 +171,11 @@ fn sentinel_reply(names: Names<'_>, answer: sentinel::Answer) -> String {
                 None => format!("\"{down}\""),
             }
         }
-        sentinel::Answer::Primary { node, down, .. } => {
+        sentinel::SentinelReply::Primary { node, down, .. } => {
             let down = if down { ", which is down" } else { "" };
             format!("\"{}{down}\"", names.node(node))
         }
-        sentinel::Answer::Event { what, primary, .. } => {
+        sentinel::SentinelReply::Event { what, primary, .. } => {
             format!("the event {} {}", what.name(), names.node(primary))
         }
     }
@@ -183,7 +183,7 @@ fn sentinel_reply(names: Names<'_>, answer: sentinel::Answer) -> String {
 
 /// A node's own view of its state: `a replica of new, failover-in-progress, link down`.
 #[derive(Copy, Clone)]
-pub(super) struct BeliefText(pub Belief, pub Option<Addr>);
+pub(super) struct BeliefText(pub ReplicationStatus, pub Option<Addr>);
 
 impl Describe for BeliefText {
     fn append_to(self, text: &mut TextWriter<'_>) {
@@ -266,21 +266,21 @@ pub(super) fn failover(
 /// Formats a Sentinel event as in Sentinel's log.
 pub(super) fn sentinel(
     names: Names<'_>,
-    what: sentinel::Note,
-    about: sentinel::Party,
+    what: sentinel::SentinelEvent,
+    about: sentinel::InstanceId,
     epoch: u32,
 ) -> String {
     let (name, party) = (what.name(), names.party(about));
-    if what.is_of_process() {
+    if what.is_process_event() {
         return name.to_owned();
     }
     if what.is_refusal() {
         return format!("refuses SENTINEL FAILOVER of {party}: {name}");
     }
-    if what == sentinel::Note::NewEpoch {
+    if what == sentinel::SentinelEvent::NewEpoch {
         return format!("{name} {epoch}");
     }
-    if what == sentinel::Note::VoteForLeader {
+    if what == sentinel::SentinelEvent::VoteForLeader {
         return format!("{name} {party} {epoch}");
     }
     format!("{name} {party}")
@@ -301,11 +301,11 @@ impl Describe for CommandOutcome {
     }
 }
 
-pub(super) fn closing(how: Closing) -> &'static str {
+pub(super) fn closing(how: CloseReason) -> &'static str {
     match how {
-        Closing::Fin => "closed",
-        Closing::Reset => "reset",
-        Closing::TimedOut => "dead: its retransmissions timed out",
+        CloseReason::Fin => "closed",
+        CloseReason::Reset => "reset",
+        CloseReason::TimedOut => "dead: its retransmissions timed out",
     }
 }
 
@@ -398,7 +398,7 @@ mod tests {
     fn replies_are_verbatim() {
         with_names(|names| {
             let b = AddressBook::of(NodeId(1));
-            let redirect = Redirect::new(RedirectKind::Redirect, b, Belief::default());
+            let redirect = Redirect::new(RedirectKind::Redirect, b, ReplicationStatus::default());
             let redirect = Reply::Redirect(redirect);
             assert_eq!(redirect.describe(names), "-REDIRECT b:6379");
             let error = Reply::Error(ErrorKind::ReadOnly);

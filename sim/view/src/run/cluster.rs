@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::format;
 use rebound_sim::scenario::Names;
-use rebound_sim::valkey::{Claim, ClusterEvent, ClusterHealth, ManualEnd, NodeId};
+use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, SlotClaim};
 
 /// A node's cluster state, reconstructed from the trace.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Membership {
     /// Its slots and epoch. `None` outside cluster mode and for real servers.
-    claim: Option<Claim>,
+    claim: Option<SlotClaim>,
     /// Its view of `cluster_state`.
     health: ClusterHealth,
     /// `true` while a manual failover pauses writes on this node.
@@ -87,8 +87,8 @@ impl Membership {
             ClusterEvent::ManualFailoverEnded { how } => {
                 self.manual_failover = false;
                 match how {
-                    ManualEnd::Over => {}
-                    ManualEnd::TimedOut => self.election = None,
+                    ManualFailoverEnd::Over => {}
+                    ManualFailoverEnd::TimedOut => self.election = None,
                 }
             }
             ClusterEvent::EpochTaken { claim, .. } | ClusterEvent::SlotsMoved { claim, .. } => {
@@ -109,7 +109,7 @@ impl Membership {
     }
 
     /// Updates the slots and epoch if `claim` has them. Returns `true` if they changed.
-    pub(super) fn update_claim(&mut self, claim: Option<Claim>) -> bool {
+    pub(super) fn update_claim(&mut self, claim: Option<SlotClaim>) -> bool {
         let before = self.claim;
         self.claim = claim.or(before);
         self.claim != before

@@ -27,12 +27,12 @@ use std::sync::{Arc, OnceLock};
 use cluster::PeerDecision;
 use network::NetworkView;
 use rebound_engine::{Duration, Time};
-use rebound_net::{ConnId, HostId, Note as NetNote};
-use rebound_sim::client::{ClientId, Note as ClientNote};
+use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
 use rebound_sim::scenario::{HostRole, Names, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sending};
 use rebound_sim::valkey::{
-    Behaviour, CommandKind, GateVerdict, Message, NodeId, Note as NodeNote, Reply,
+    Behaviour, CommandKind, GateVerdict, Message, NodeId, Reply, ServerEvent as NodeNote,
 };
 
 /// A command counts as stalled after this long without progress.

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use super::*;
-use rebound_net::Closing;
-use rebound_sim::client::{CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
+use rebound_net::CloseReason;
+use rebound_sim::client::{
+    ClientEvent as ClientNote, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
+};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
-    Addr, Belief, ClusterEvent, CommandKind, FailoverState, Gate, GateVerdict, Note as NodeNote,
-    Redirect, RedirectKind, Request, Tag, WriteId,
+    Addr, ClusterEvent, CommandKind, FailoverState, Gate, GateVerdict, Redirect, RedirectKind,
+    ReplicationStatus, Request, ServerEvent as NodeNote, Tag, WriteId,
 };
 use rebound_sim::world::Runner;
 
@@ -199,7 +201,7 @@ fn gate(node: u16, command: u32, verdict: GateVerdict) -> Event {
             number: Some(command),
             command: CommandKind::Get,
             verdict,
-            belief: Belief::default(),
+            belief: ReplicationStatus::default(),
         },
     )
 }
@@ -211,7 +213,7 @@ fn redirect(command: u32) -> Message {
             kind: RedirectKind::Redirect,
             to: Addr(1),
             epoch: None,
-            belief: Belief::default(),
+            belief: ReplicationStatus::default(),
         }),
     }
 }
@@ -237,7 +239,7 @@ fn hop(command: u32) -> Event {
             via: RedirectKind::Redirect,
             hops: 1,
             bounce: false,
-            belief: Belief::default(),
+            belief: ReplicationStatus::default(),
         },
     )
 }
@@ -277,7 +279,7 @@ fn closing_a_connection_discards_pending_decisions() {
         conn: CONN,
         from: OLD,
         to: APP,
-        how: Closing::Reset,
+        how: CloseReason::Reset,
     };
     play(&mut run, &[Event::Net(closed), gate(0, 7, redirected())]);
     play(&mut run, &[arrives(redirect(7))]);
@@ -348,7 +350,7 @@ fn a_command_is_there_until_the_record_after_its_end() {
             },
             from: Addr(0),
             key: 0,
-            saw: Saw::Nothing,
+            saw: ReadResult::Nothing,
         },
     );
     play(&mut run, &[issued(7), ended]);

@@ -1,7 +1,7 @@
 //! Story sentences for client events.
 
 use crate::format::{self, Describe, TextWriter, append};
-use rebound_sim::client::Note as ClientNote;
+use rebound_sim::client::ClientEvent as ClientNote;
 
 /// The sentence after the client's name.
 impl Describe for ClientNote {

@@ -3,7 +3,7 @@
 use crate::format;
 use rebound_sim::scenario::Names;
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, ErrorKind, ManualEnd, MigrationStep, NodeId, SlotRange,
+    ClusterEvent, ClusterHealth, ErrorKind, ManualFailoverEnd, MigrationStep, NodeId, SlotRange,
 };
 
 /// Returns the sentence that follows the node's name.
@@ -26,7 +26,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
         }
         ClusterEvent::State { state } => format!("considers the cluster {}", health(state)),
         ClusterEvent::CannotFailOver { why } => {
-            format!("does not stand for election: {}", why.in_words())
+            format!("does not stand for election: {}", why.describe())
         }
         ClusterEvent::ElectionPlanned {
             delay,
@@ -40,7 +40,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
             format!("will stand for election in {delay} instead: its rank has changed")
         }
         ClusterEvent::ElectionReset { epoch, why } => {
-            let why = why.in_words();
+            let why = why.describe();
             format!("abandons its election (epoch {epoch}): {why}")
         }
         ClusterEvent::ElectionStarted { epoch } => format!("asks for votes in epoch {epoch}"),
@@ -51,7 +51,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
         ClusterEvent::VoteRefused { to, epoch, why } => format!(
             "refuses to vote for {} in epoch {epoch}: {}",
             names.node(to),
-            why.in_words()
+            why.describe()
         ),
         ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
             "begins a manual failover".to_owned()
@@ -63,8 +63,8 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
             )
         }
         ClusterEvent::ManualFailoverEnded { how } => match how {
-            ManualEnd::Over => "ends the manual failover".to_owned(),
-            ManualEnd::TimedOut => "abandons the manual failover: it timed out".to_owned(),
+            ManualFailoverEnd::Over => "ends the manual failover".to_owned(),
+            ManualFailoverEnd::TimedOut => "abandons the manual failover: it timed out".to_owned(),
         },
         ClusterEvent::EpochTaken { epoch, .. } => {
             format!("bumps its epoch to {epoch} without a vote")
@@ -112,7 +112,7 @@ fn migration(slots: SlotRange, peer: &str, step: MigrationStep) -> String {
         }
         MigrationStep::Fails(why) => format!(
             "abandons the migration of slots {slots} with {peer}: {}",
-            why.in_words()
+            why.describe()
         ),
     }
 }

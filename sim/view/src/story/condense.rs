@@ -13,11 +13,11 @@ use super::{StoryKind, StoryLine};
 use crate::format;
 use crate::run::{AttemptKind, RunState};
 use rebound_engine::{Duration, Time};
-use rebound_net::{Closing, Note as NetNote};
-use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_net::{CloseReason, TcpEvent as NetNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_sim::scenario::Names;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, Note as NodeNote};
+use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, ServerEvent as NodeNote};
 
 /// The number of redirects at the start of a chain that stories and diagrams show individually.
 pub(crate) const REDIRECTS_SHOWN: u32 = 4;
@@ -124,7 +124,7 @@ impl Condenser {
             }
             Event::Net(NetNote::Closed {
                 from,
-                how: Closing::Fin,
+                how: CloseReason::Fin,
                 ..
             }) => match run.client_at(from) {
                 Some(client) if run.stalled(client).is_none() => RecordAction::Omit,

@@ -20,12 +20,12 @@ use crate::run::RunState;
 pub(crate) use condense::REDIRECTS_SHOWN;
 use condense::{Condenser, RecordAction};
 use rebound_engine::Time;
-use rebound_net::{HostId, Note as NetNote};
-use rebound_sim::client::{ClientId, Note as ClientNote};
-use rebound_sim::scenario::{HostRole, Names, plain};
-use rebound_sim::sentinel::Party;
+use rebound_net::{HostId, TcpEvent as NetNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
+use rebound_sim::scenario::{HostRole, Names, escape};
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{NodeId, Note as NodeNote};
+use rebound_sim::valkey::{NodeId, ServerEvent as NodeNote};
 use sentences::SentenceWriter;
 pub(crate) use sentences::is_handshake;
 pub use sink::{LineSink, StorySink};
@@ -284,7 +284,7 @@ impl Story {
             at_ns: at.nanos(),
             kind: scope.kind,
             who: run.host_name(host).to_owned(),
-            words: format!("logs: {}", plain(text)),
+            words: format!("logs: {}", escape(text)),
             ..LineBuffer::default().line
         });
         lines
@@ -399,12 +399,12 @@ fn scope(names: Names<'_>, event: &Event) -> EventScope {
         Event::Sentinel {
             by, what, about, ..
         } => {
-            let kind = if what.is_of_process() {
+            let kind = if what.is_process_event() {
                 StoryKind::Fault
             } else {
                 StoryKind::Operator
             };
-            let sentinel = names.party_host(Party::Sentinel(by));
+            let sentinel = names.party_host(InstanceId::Sentinel(by));
             scope(kind, sentinel, Some(names.party_host(about)))
         }
         Event::Client(

@@ -4,12 +4,12 @@ use super::{cluster, process};
 use crate::format::{self, BeliefText, Describe, RoleText, TextWriter, append};
 use crate::run::{AttemptKind, GateAttempt, NodeView, RoleStatus, RunState};
 use rebound_engine::{Duration, Time};
-use rebound_net::{HostId, Note as NetNote};
+use rebound_net::{HostId, TcpEvent as NetNote};
 use rebound_sim::scenario::{Action, Names, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{
-    Behaviour, Belief, Command, CommandKind, ErrorKind, FailoverState, Flags, Gate, GateVerdict,
-    Message, NodeId, Note as NodeNote, ReplOp, Reply, Role,
+    Behaviour, Command, CommandKind, ErrorKind, FailoverState, Flags, Gate, GateVerdict, Message,
+    NodeId, ReplOp, ReplicationStatus, Reply, Role, ServerEvent as NodeNote,
 };
 
 /// A condensed story mentions a latency only from this value up.
@@ -217,7 +217,7 @@ impl SentenceWriter<'_> {
         id: NodeId,
         kind: CommandKind,
         verdict: GateVerdict,
-        belief: Belief,
+        belief: ReplicationStatus,
         text: &mut TextWriter<'_>,
     ) {
         let (node, name) = (self.run.node(id), self.names.node(id));
@@ -315,7 +315,7 @@ fn pause_comes_after(gate: Gate, behaviour: &Behaviour) -> bool {
 fn why_redirected(
     gate: Gate,
     kind: CommandKind,
-    belief: Belief,
+    belief: ReplicationStatus,
     node: &NodeView,
     text: &mut TextWriter<'_>,
 ) {
@@ -331,7 +331,7 @@ fn why_redirected(
     }
 }
 
-fn why_postponed(gate: Gate, belief: Belief, node: &NodeView) -> &'static str {
+fn why_postponed(gate: Gate, belief: ReplicationStatus, node: &NodeView) -> &'static str {
     match gate {
         Gate::StandaloneRedirect => match belief.failover {
             FailoverState::InProgress => "its failover is in progress",

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use super::*;
 use rebound_engine::Duration;
-use rebound_net::{Closing, ConnId, Note as NetNote};
-use rebound_sim::client::{CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
+use rebound_net::{CloseReason, ConnId, TcpEvent as NetNote};
+use rebound_sim::client::{
+    ClientEvent as ClientNote, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
+};
 use rebound_sim::valkey::{
-    Addr, Behaviour, Belief, Command, CommandKind, ErrorKind, FailoverEnd, FailoverState, Gate,
-    GateVerdict, LinkState, Message, Note as NodeNote, RedirectKind, ReplId, Reply, Request, Role,
-    Tag, WriteId,
+    Addr, Behaviour, Command, CommandKind, ErrorKind, FailoverEnd, FailoverState, Gate,
+    GateVerdict, LinkState, Message, RedirectKind, ReplId, ReplicationStatus, Reply, Request, Role,
+    ServerEvent as NodeNote, Tag, WriteId,
 };
 
 const OLD: NodeId = NodeId(0);
@@ -62,8 +64,8 @@ fn story_of(events: &[Event]) -> Vec<String> {
     story_with("8.0.0-rc1", &StoryFilter::story(vec![APP]), events)
 }
 
-fn belief(role: Role, failover: FailoverState, link: LinkState) -> Belief {
-    Belief {
+fn belief(role: Role, failover: FailoverState, link: LinkState) -> ReplicationStatus {
+    ReplicationStatus {
         role,
         failover,
         link,
@@ -71,7 +73,7 @@ fn belief(role: Role, failover: FailoverState, link: LinkState) -> Belief {
 }
 
 /// The state of `old` in the middle of its hand-over.
-fn handing_over() -> Belief {
+fn handing_over() -> ReplicationStatus {
     belief(Role::Replica, FailoverState::InProgress, LinkState::Down)
 }
 
@@ -79,7 +81,7 @@ fn gate(
     node: NodeId,
     (number, command): (u32, CommandKind),
     verdict: GateVerdict,
-    belief: Belief,
+    belief: ReplicationStatus,
 ) -> Event {
     Event::Node(
         node,
@@ -100,7 +102,7 @@ fn role(node: NodeId, role: Role, primary: Option<Addr>, link: LinkState) -> Eve
             role,
             primary,
             link,
-            replid: ReplId::made(OLD, 0),
+            replid: ReplId::new(OLD, 0),
             offset: 1_000,
             claim: None,
         },
@@ -138,7 +140,7 @@ fn ended(command: u32, kind: CommandKind, hops: u32, outcome: CommandOutcome) ->
             writes: NO_WRITES,
             from: Addr(0),
             key: 0,
-            saw: Saw::Nothing,
+            saw: ReadResult::Nothing,
         },
     )
 }
@@ -377,7 +379,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
                 number: None,
                 command,
                 verdict: GateVerdict::Passed,
-                belief: Belief::default(),
+                belief: ReplicationStatus::default(),
             },
         )
     };
@@ -391,7 +393,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
             NEW_HOST,
             request(Command::Psync {
                 epoch: None,
-                replid: Some(ReplId::made(OLD, 0)),
+                replid: Some(ReplId::new(OLD, 0)),
                 offset: 7.into(),
                 failover: true,
             }),
@@ -427,7 +429,7 @@ fn operator_commands_are_shown_with_their_replies() {
                 number: None,
                 command,
                 verdict,
-                belief: Belief::default(),
+                belief: ReplicationStatus::default(),
             },
         )
     };
@@ -474,7 +476,7 @@ fn a_reconnect_names_the_stalled_command() {
         conn: CONN,
         from: APP_HOST,
         to: OLD_HOST,
-        how: Closing::Fin,
+        how: CloseReason::Fin,
     });
     let attempt = gate(OLD, (0, CommandKind::Get), GateVerdict::Passed, primary);
     let records = [

@@ -26,13 +26,13 @@ use crate::run::{ChangedHost, RunState};
 use crate::story::{self, StoryKind, is_handshake};
 use bands::BandTracker;
 use rebound_engine::Time;
-use rebound_net::{HostId, Note as NetNote};
-use rebound_sim::check::Primaries;
-use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_net::{HostId, TcpEvent as NetNote};
+use rebound_sim::check::PrimaryTracker;
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::sentinel::SentinelId;
-use rebound_sim::trace::{Event, Record, Sending, Sink, Wants};
+use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
 use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, NodeId, Reply};
 
 use sentinel::SentinelView;
@@ -51,7 +51,7 @@ pub struct TimelineBuilder {
     latest_states: Vec<Option<InternedText>>,
     bands: BandTracker,
     sentinels: Vec<SentinelView>,
-    primaries: Primaries,
+    primaries: PrimaryTracker,
     /// The record number of row 0.
     first: u64,
 }
@@ -110,7 +110,7 @@ impl TimelineBuilder {
             latest_states: vec![None; lanes.operator as usize + 1],
             bands: BandTracker::new(lanes.operator as usize),
             sentinels: vec![SentinelView::default(); lanes.sentinels as usize],
-            primaries: Primaries::new(plan),
+            primaries: PrimaryTracker::new(plan),
             first: 0,
         };
         for node in 0..plan.nodes.len() as u16 {
@@ -337,8 +337,8 @@ impl TimelineBuilder {
 }
 
 impl Sink for TimelineBuilder {
-    fn wants(&self) -> Wants {
-        Wants::Sendings
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Sendings
     }
 
     fn record(&mut self, record: &Record) {

@@ -2,13 +2,13 @@
 
 use super::data::BandKind;
 use rebound_sim::scenario::Names;
-use rebound_sim::sentinel::{Note, Party};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 
 /// A Sentinel's state, reconstructed from its events.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SentinelView {
     /// The hosts that it considers down, with `true` for `ODOWN` and `false` for `SDOWN`.
-    down: Vec<(Party, bool)>,
+    down: Vec<(InstanceId, bool)>,
     /// A description of its part in the current failover.
     failover: Option<String>,
     /// The active fault of its own process or host.
@@ -18,64 +18,74 @@ pub(super) struct SentinelView {
 
 impl SentinelView {
     /// Applies an event that the Sentinel logged `about` a host.
-    pub(super) fn observe(&mut self, what: Note, about: Party, epoch: u32, names: Names<'_>) {
+    pub(super) fn observe(
+        &mut self,
+        what: SentinelEvent,
+        about: InstanceId,
+        epoch: u32,
+        names: Names<'_>,
+    ) {
         let who = names.party(about);
         match what {
-            Note::Down => self.down.push((about, false)),
-            Note::Up => self.down.retain(|(other, _)| *other != about),
-            Note::ObjectivelyDown | Note::ObjectivelyUp => {
+            SentinelEvent::Down => self.down.push((about, false)),
+            SentinelEvent::Up => self.down.retain(|(other, _)| *other != about),
+            SentinelEvent::ObjectivelyDown | SentinelEvent::ObjectivelyUp => {
                 let here = self.down.iter_mut().find(|(other, _)| *other == about);
                 if let Some((_, agreed)) = here {
-                    *agreed = what == Note::ObjectivelyDown;
+                    *agreed = what == SentinelEvent::ObjectivelyDown;
                 }
             }
-            Note::TryFailover => {
+            SentinelEvent::TryFailover => {
                 self.failover = Some(format!("asks for votes to fail {who} over, epoch {epoch}"));
             }
-            Note::ElectedLeader => {
+            SentinelEvent::ElectedLeader => {
                 self.failover = Some(format!("leads the failover of {who}: looks for a replica"));
             }
-            Note::Selected => self.failover = Some(format!("leads the failover to {who}")),
-            Note::NoGoodReplica
-            | Note::PrimaryTimeout
-            | Note::ReplicaTimeout
-            | Note::NotElected
-            | Note::FailoverEnd => self.failover = None,
+            SentinelEvent::Selected => self.failover = Some(format!("leads the failover to {who}")),
+            SentinelEvent::NoGoodReplica
+            | SentinelEvent::PrimaryTimeout
+            | SentinelEvent::ReplicaTimeout
+            | SentinelEvent::NotElected
+            | SentinelEvent::FailoverEnd => self.failover = None,
             // Sentinel resets its state for the primary and its replicas.
-            Note::SwitchPrimary | Note::Reset => {
+            SentinelEvent::SwitchPrimary | SentinelEvent::Reset => {
                 self.failover = None;
                 self.down
-                    .retain(|(other, _)| matches!(other, Party::Sentinel(_)));
+                    .retain(|(other, _)| matches!(other, InstanceId::Sentinel(_)));
             }
-            Note::TiltBegins => self.tilt = true,
-            Note::TiltEnds => self.tilt = false,
-            Note::Stopped => self.fault = Some((BandKind::Fault, "its process is stopped")),
-            Note::Dies => {
+            SentinelEvent::TiltBegins => self.tilt = true,
+            SentinelEvent::TiltEnds => self.tilt = false,
+            SentinelEvent::Stopped => {
+                self.fault = Some((BandKind::Fault, "its process is stopped"))
+            }
+            SentinelEvent::Dies => {
                 *self = SentinelView {
                     fault: Some((BandKind::Absent, "down")),
                     ..SentinelView::default()
                 };
             }
-            Note::HostDown => self.fault = Some((BandKind::Absent, "its host is down")),
-            Note::GoesOn | Note::StartsAgain | Note::HostUp => self.fault = None,
-            Note::WaitPromotion
-            | Note::Promoted
-            | Note::ReconfSent
-            | Note::ReconfSentBestEffort
-            | Note::ReconfSentTimeout
-            | Note::ReconfInProgress
-            | Note::ReconfDone
-            | Note::FailoverEndTimeout
-            | Note::ConvertToReplica
-            | Note::FixReplica
-            | Note::RefusedInProgress
-            | Note::RefusedNoGoodReplica
-            | Note::Reboot
-            | Note::NewEpoch
-            | Note::VoteForLeader
-            | Note::ConfigUpdateFrom
-            | Note::MetSentinel
-            | Note::MetReplica => {}
+            SentinelEvent::HostDown => self.fault = Some((BandKind::Absent, "its host is down")),
+            SentinelEvent::GoesOn | SentinelEvent::StartsAgain | SentinelEvent::HostUp => {
+                self.fault = None
+            }
+            SentinelEvent::WaitPromotion
+            | SentinelEvent::Promoted
+            | SentinelEvent::ReconfSent
+            | SentinelEvent::ReconfSentBestEffort
+            | SentinelEvent::ReconfSentTimeout
+            | SentinelEvent::ReconfInProgress
+            | SentinelEvent::ReconfDone
+            | SentinelEvent::FailoverEndTimeout
+            | SentinelEvent::ConvertToReplica
+            | SentinelEvent::FixReplica
+            | SentinelEvent::RefusedInProgress
+            | SentinelEvent::RefusedNoGoodReplica
+            | SentinelEvent::Reboot
+            | SentinelEvent::NewEpoch
+            | SentinelEvent::VoteForLeader
+            | SentinelEvent::ConfigUpdateFrom
+            | SentinelEvent::MetSentinel
+            | SentinelEvent::MetReplica => {}
         }
     }
 

@@ -1,6 +1,8 @@
 //! The section of a comparison that plots each behaviour's difference from the first.
 
-use rebound_batch::compare::{Difference, IntervalMethod, Metric, ScenarioComparison, Unit};
+use rebound_batch::compare::{
+    IntervalMethod, MeanDifference, Metric, MetricUnit, ScenarioComparison,
+};
 
 use crate::render::html::chart::{IntervalRow, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
@@ -12,7 +14,7 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
     let Some((first, others)) = scenario.behaviours.split_first() else {
         return Markup::default();
     };
-    let of = |index: usize, metric: Metric| -> Option<Difference> {
+    let of = |index: usize, metric: Metric| -> Option<MeanDifference> {
         let all = others.get(index)?.against_first.as_ref()?;
         all.get(metric.name()).copied()
     };
@@ -46,7 +48,7 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
         table = table.number(&other.behaviour);
     }
     for metric in metrics {
-        let found: Vec<(usize, Difference)> = (0..others.len())
+        let found: Vec<(usize, MeanDifference)> = (0..others.len())
             .filter_map(|index| Some((index, of(index, metric)?)))
             .collect();
         let name = |index: usize| others[index].behaviour.as_str();
@@ -69,7 +71,7 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
 
 fn panel<'a>(
     metric: Metric,
-    found: &[(usize, Difference)],
+    found: &[(usize, MeanDifference)],
     before: f64,
     name: &dyn Fn(usize) -> &'a str,
 ) -> Markup {
@@ -82,11 +84,11 @@ fn panel<'a>(
             high: d.high,
             negligible: d.mean.abs() <= before * NEGLIGIBLE,
             words: match metric.unit() {
-                Unit::Count | Unit::Nanos if before > 0.0 && d.mean != 0.0 => {
+                MetricUnit::Count | MetricUnit::Nanos if before > 0.0 && d.mean != 0.0 => {
                     let percent = d.mean / before * 100.0;
                     format!("{} ({percent:+.1} %)", change(metric, d.mean))
                 }
-                Unit::Runs | Unit::Count | Unit::Nanos => change(metric, d.mean),
+                MetricUnit::Runs | MetricUnit::Count | MetricUnit::Nanos => change(metric, d.mean),
             },
             tooltip: format!("{}: {}", name(*index), difference(metric, *d)),
         })
@@ -101,8 +103,8 @@ fn panel<'a>(
         }
     };
     let unit = match metric.unit() {
-        Unit::Runs => "share of runs",
-        Unit::Count | Unit::Nanos => "",
+        MetricUnit::Runs => "share of runs",
+        MetricUnit::Count | MetricUnit::Nanos => "",
     };
     markup!(
         "<div class=\"panel\"><h4>{} <span class=\"faint\">{}</span></h4>\n{}</div>\n",

@@ -1,6 +1,6 @@
 //! The "Over time" section of a comparison: one small chart per behaviour, on shared scales.
 
-use rebound_batch::compare::{Course, ScenarioComparison};
+use rebound_batch::compare::{BinnedActivity, ScenarioComparison};
 
 use crate::render::html::chart::{AxisUnit, TimeSeries, label, time_series};
 use crate::render::html::{Cell, Markup, Table, markup};
@@ -38,7 +38,7 @@ impl TimeMeasure {
     }
 
     /// Returns the mean per run for each time bin.
-    fn values(self, course: &Course) -> Vec<f64> {
+    fn values(self, course: &BinnedActivity) -> Vec<f64> {
         let (sums, scale) = match self {
             TimeMeasure::Redirects => (&course.redirects, 1e9),
             TimeMeasure::Postponed => (&course.postponed_ns, 1.0),
@@ -56,7 +56,7 @@ impl TimeMeasure {
 
 /// Renders the section, with one row of charts per measure.
 pub fn panels(scenario: &ScenarioComparison) -> Markup {
-    let courses: Vec<(&str, &Course)> = scenario
+    let courses: Vec<(&str, &BinnedActivity)> = scenario
         .behaviours
         .iter()
         .filter_map(|column| Some((column.behaviour.as_str(), column.course.as_ref()?)))
@@ -78,7 +78,11 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
     html
 }
 
-fn row(scenario: &ScenarioComparison, measure: TimeMeasure, courses: &[(&str, &Course)]) -> Markup {
+fn row(
+    scenario: &ScenarioComparison,
+    measure: TimeMeasure,
+    courses: &[(&str, &BinnedActivity)],
+) -> Markup {
     let values: Vec<Vec<f64>> = courses
         .iter()
         .map(|(_, course)| measure.values(course))
@@ -124,7 +128,7 @@ fn row(scenario: &ScenarioComparison, measure: TimeMeasure, courses: &[(&str, &C
 fn table(
     scenario: &ScenarioComparison,
     measure: TimeMeasure,
-    courses: &[(&str, &Course)],
+    courses: &[(&str, &BinnedActivity)],
     values: &[Vec<f64>],
 ) -> Table {
     let title = format!("{}: {}", scenario.scenario, measure.words().to_lowercase());
@@ -172,7 +176,7 @@ mod tests {
 
     #[test]
     fn sums_become_rates_of_a_run() {
-        let course = Course {
+        let course = BinnedActivity {
             bin_ns: 1 << 27,
             covered_ns: vec![2_000_000_000, 500_000_000, 0],
             redirects: vec![4, 1, 0],

@@ -6,14 +6,14 @@ use rebound_net::HostId;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::Names;
-use rebound_sim::trace::{Record, Sending, Sink, Wants};
+use rebound_sim::trace::{Record, Sending, Sink, TraceLevel};
 use rebound_view::{TimeWindow, Timeline, TimelineBuilder};
 
 use super::logs::ServerLogs;
 use crate::exit::Failure;
 use crate::render::diagram::{self, AffectedClient};
 use crate::render::text::summary::warnings;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 
 /// Everything that a run's page shows.
 pub struct RunPageData {
@@ -54,7 +54,7 @@ pub struct StoryDiagram {
 ///
 /// # Errors
 /// Fails if the model panics.
-pub fn capture(case: &Case, window: TimeWindow) -> Result<RunPageData, Failure> {
+pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failure> {
     let mut sink = PageSink {
         names: case.names(),
         builder: TimelineBuilder::new(&case.plan, case.behaviour, window),
@@ -83,7 +83,7 @@ pub fn capture(case: &Case, window: TimeWindow) -> Result<RunPageData, Failure> 
 
 /// Returns `timeline`, or a later part of the run if `timeline` fills up before the main finding.
 fn with_main_finding(
-    case: &Case,
+    case: &RunSpec,
     timeline: Timeline,
     report: &RunReport,
 ) -> Result<Timeline, Failure> {
@@ -122,7 +122,7 @@ fn with_main_finding(
 /// # Errors
 /// Fails if the model panics.
 pub fn story(
-    case: &Case,
+    case: &RunSpec,
     client: Option<ClientId>,
     report: &RunReport,
 ) -> Result<StoryDiagram, Failure> {
@@ -146,7 +146,7 @@ struct PageSink<'a> {
 }
 
 impl Sink for PageSink<'_> {
-    fn wants(&self) -> Wants {
+    fn wants(&self) -> TraceLevel {
         self.builder.wants()
     }
 

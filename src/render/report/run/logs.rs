@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{Names, plain};
+use rebound_sim::scenario::{Names, escape};
 
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::{count, instant};
@@ -22,7 +22,7 @@ impl ServerLogs {
     pub fn push(&mut self, names: Names<'_>, at: Time, host: HostId, text: &str) {
         if self.lines.len() < MAX_LINES {
             self.lines
-                .push((at, names.host(host), plain(text).to_string()));
+                .push((at, names.host(host), escape(text).to_string()));
         } else {
             self.omitted += 1;
         }

@@ -11,7 +11,7 @@ use capture::RunDetails;
 pub use capture::{RunPageData, capture};
 pub use side_by_side::{SideBySide, page as side_by_side_page};
 
-use rebound_batch::across::Followed;
+use rebound_batch::baseline::TrackedFinding;
 use rebound_engine::Duration;
 use rebound_sim::results::{ChainHop, Finding, RunReport};
 
@@ -20,7 +20,7 @@ use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
 use crate::render::text::format::{self, Figures, count, found_by, grouped, instant, unvalidated};
 
 /// Renders the page.
-pub fn page(run: &RunPageData, since: &[Followed]) -> String {
+pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
     let report = &run.report;
     let details = run.details.as_ref();
     let title = format!(

@@ -1,7 +1,7 @@
 //! The side-by-side page: one scenario and seed under several behaviours, with their findings, the
 //! point of divergence, and timelines on a shared axis.
 
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_sim::results::Verdict;
 use rebound_view::{Divergence, EventSummary, TimeWindow, Timeline};
 
@@ -25,7 +25,7 @@ impl SideBySide {
     ///
     /// # Errors
     /// Fails if the model panics or a flagged run does not reproduce.
-    pub fn new(cases: &[Case], window: TimeWindow) -> Result<SideBySide, Failure> {
+    pub fn new(cases: &[RunSpec], window: TimeWindow) -> Result<SideBySide, Failure> {
         let mut runs = Vec::new();
         for case in cases {
             let data = capture(case, window)?;
@@ -48,7 +48,7 @@ impl SideBySide {
                 details.story = story(case, Some(client), &run.report)?;
             }
         }
-        let replays = cases.iter().map(Case::replay).collect();
+        let replays = cases.iter().map(RunSpec::replay).collect();
         Ok(SideBySide { runs, replays })
     }
 }

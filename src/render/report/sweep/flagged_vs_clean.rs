@@ -1,7 +1,7 @@
 //! The section of a sweep's page that lists the metrics in which flagged and clean runs differ.
 
-use rebound_batch::compare::{Metric, Unit};
-use rebound_sim::results::{FigureApart, SweepReport};
+use rebound_batch::compare::{Metric, MetricUnit};
+use rebound_sim::results::{FigureContrast, SweepReport};
 
 use crate::render::html::{Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
@@ -23,7 +23,7 @@ pub fn section(report: &SweepReport) -> Markup {
         return Markup::default();
     }
     let (flagged, clean) = (report.verdicts.flagged, report.verdicts.clean);
-    let mut clear: Vec<(Metric, &FigureApart, f64)> = figures
+    let mut clear: Vec<(Metric, &FigureContrast, f64)> = figures
         .iter()
         .filter_map(|figure| {
             let metric = Metric::ALL
@@ -88,7 +88,7 @@ fn note(report: &SweepReport) -> Markup {
 
 /// Returns the share of pairs in which the flagged run is higher, if the difference is significant
 /// and large. Ties count half.
-fn effect_size(figure: &FigureApart, flagged: u64, clean: u64) -> Option<f64> {
+fn effect_size(figure: &FigureContrast, flagged: u64, clean: u64) -> Option<f64> {
     let (flagged, clean) = (flagged as f64, clean as f64);
     let pairs = flagged * clean;
     let share = 0.5 + (figure.more as f64 - figure.less as f64) / pairs / 2.0;
@@ -130,8 +130,8 @@ const fn is_checked(metric: Metric) -> bool {
 
 fn median(metric: Metric, value: u64) -> Cell {
     let shown = match metric.unit() {
-        Unit::Runs | Unit::Count => grouped(value),
-        Unit::Nanos => short_span(value),
+        MetricUnit::Runs | MetricUnit::Count => grouped(value),
+        MetricUnit::Nanos => short_span(value),
     };
     Cell::number(&shown, value as f64)
 }
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     fn share(more: u64, less: u64, flagged: u64, clean: u64) -> Option<f64> {
-        let figure = FigureApart {
+        let figure = FigureContrast {
             figure: String::new(),
             flagged_p50: 0,
             clean_p50: 0,

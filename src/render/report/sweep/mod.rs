@@ -4,7 +4,7 @@ mod charts;
 mod flagged_vs_clean;
 mod summary;
 
-use rebound_batch::across::Followed;
+use rebound_batch::baseline::TrackedFinding;
 use rebound_sim::results::SweepReport;
 
 use super::{assets, baseline};
@@ -12,7 +12,7 @@ use crate::render::html::Page;
 pub use summary::verdict;
 
 /// Renders the page.
-pub fn page(report: &SweepReport, since: &[Followed]) -> String {
+pub fn page(report: &SweepReport, since: &[TrackedFinding]) -> String {
     let spread = match &report.detail {
         Some(detail) => [
             charts::outages(detail),

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison, Unit};
+use rebound_batch::compare::{BehaviourColumn, Metric, MetricUnit, ScenarioComparison};
 use rebound_sim::results::Verdicts;
 
 use super::rows::{ComparisonRow, change, spread, sum};
@@ -172,8 +172,8 @@ fn describe_cost(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
         matters.then(|| {
             let more = change(*metric, difference.mean);
             match metric.unit() {
-                Unit::Runs | Unit::Nanos => format!("{} {more}", metric.words()),
-                Unit::Count => format!("{} {more} per run", metric.words()),
+                MetricUnit::Runs | MetricUnit::Nanos => format!("{} {more}", metric.words()),
+                MetricUnit::Count => format!("{} {more} per run", metric.words()),
             }
         })
     };

@@ -1,7 +1,7 @@
 //! The rows of a comparison's tables, independent of the output format.
 
 use rebound_batch::compare::{
-    BehaviourColumn, Difference, Metric, ScenarioComparison, Spread, Unit,
+    BehaviourColumn, MeanDifference, Metric, MetricUnit, ScenarioComparison, Spread,
 };
 
 use rebound_sim::results::{GroupReport, ServiceReport};
@@ -130,7 +130,7 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
             let outages = || columns.iter().map(|column| pick(of(column)));
             rows.push(ComparisonRow {
                 label: format!("a client's {kind} outage, {statistic}"),
-                cells: outages().map(|ns| value(Unit::Nanos, ns)).collect(),
+                cells: outages().map(|ns| value(MetricUnit::Nanos, ns)).collect(),
                 values: outages().map(|ns| ns as f64).collect(),
             });
         }
@@ -177,7 +177,7 @@ fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
                 let values = || all().map(|service| pick(&service));
                 rows.push(ComparisonRow {
                     label: format!("{prefix}{kind} {statistic}"),
-                    cells: values().map(|ns| value(Unit::Nanos, ns)).collect(),
+                    cells: values().map(|ns| value(MetricUnit::Nanos, ns)).collect(),
                     values: values().map(|ns| ns as f64).collect(),
                 });
             }
@@ -218,7 +218,7 @@ pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     Metric::ALL
         .into_iter()
         .filter(|metric| {
-            let matters = |d: Difference| d.low != 0.0 || d.high != 0.0 || d.mean != 0.0;
+            let matters = |d: MeanDifference| d.low != 0.0 || d.high != 0.0 || d.mean != 0.0;
             others.iter().any(|c| of(c, *metric).is_some_and(matters))
         })
         .map(|metric| ComparisonRow {
@@ -237,9 +237,9 @@ pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 /// Formats a signed difference in the unit of `metric`.
 pub fn change(metric: Metric, value: f64) -> String {
     match metric.unit() {
-        Unit::Runs => format!("{:+.1}%", value * 100.0),
-        Unit::Count => signed(value),
-        Unit::Nanos => {
+        MetricUnit::Runs => format!("{:+.1}%", value * 100.0),
+        MetricUnit::Count => signed(value),
+        MetricUnit::Nanos => {
             let sign = if value < 0.0 { "-" } else { "+" };
             format!("{sign}{}", short_span(value.abs().round() as u64))
         }
@@ -247,7 +247,7 @@ pub fn change(metric: Metric, value: f64) -> String {
 }
 
 /// Formats a mean difference with its confidence interval.
-pub fn difference(metric: Metric, Difference { mean, low, high }: Difference) -> String {
+pub fn difference(metric: Metric, MeanDifference { mean, low, high }: MeanDifference) -> String {
     let text = |value| change(metric, value);
     let exact = low == high;
     if exact {
@@ -262,10 +262,10 @@ fn signed(value: f64) -> String {
     format!("{sign}{}", significant(value.abs()))
 }
 
-fn mean(unit: Unit, mean: f64) -> String {
+fn mean(unit: MetricUnit, mean: f64) -> String {
     match unit {
-        Unit::Runs | Unit::Count => significant(mean),
-        Unit::Nanos => short_span(mean.round() as u64),
+        MetricUnit::Runs | MetricUnit::Count => significant(mean),
+        MetricUnit::Nanos => short_span(mean.round() as u64),
     }
 }
 
@@ -280,10 +280,10 @@ fn significant(value: f64) -> String {
     }
 }
 
-fn value(unit: Unit, value: u64) -> String {
+fn value(unit: MetricUnit, value: u64) -> String {
     match unit {
-        Unit::Runs | Unit::Count => grouped(value),
-        Unit::Nanos => short_span(value),
+        MetricUnit::Runs | MetricUnit::Count => grouped(value),
+        MetricUnit::Nanos => short_span(value),
     }
 }
 
@@ -308,13 +308,13 @@ mod tests {
 
     #[test]
     fn an_exact_difference_has_no_interval() {
-        let exact = Difference {
+        let exact = MeanDifference {
             mean: -1.0,
             low: -1.0,
             high: -1.0,
         };
         assert_eq!(difference(Metric::Flagged, exact), "-100.0%");
-        let uncertain = Difference {
+        let uncertain = MeanDifference {
             mean: 2_500_000.0,
             low: -1_000.0,
             high: 5_000_000.0,

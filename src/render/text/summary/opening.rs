@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BudgetStop, Cause, CheckId, Clients, Commands, Finding, GroupReport, RunReport, StepOutcome,
-    StepReport, StepSummary, SweepReport, Writes,
+    BudgetStop, Cause, CheckId, ClientCounts, CommandCounts, Finding, GroupReport, RunReport,
+    StepOutcome, StepReport, StepSummary, SweepReport, WriteCounts,
 };
 
 use crate::render::text::format::{count, counts, grouped, share, short_span};
@@ -195,9 +195,9 @@ pub fn step_count(step: &StepSummary) -> String {
 
 /// The figures that a run and a sweep have in common.
 struct ImpactTotals<'a> {
-    clients: &'a Clients,
-    commands: &'a Commands,
-    writes: &'a Writes,
+    clients: &'a ClientCounts,
+    commands: &'a CommandCounts,
+    writes: &'a WriteCounts,
     errors: &'a BTreeMap<String, u64>,
     groups: &'a [GroupReport],
     findings: &'a BTreeMap<String, u64>,
@@ -262,7 +262,7 @@ impl ImpactTotals<'_> {
     }
 
     fn bounced(&self) -> Option<String> {
-        let Clients { flagged, total } = *self.clients;
+        let ClientCounts { flagged, total } = *self.clients;
         if flagged == 0 {
             return None;
         }

@@ -1,8 +1,8 @@
 //! Warnings about valid scenarios that probably do not simulate what their author meant.
 
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 use rebound_sim::client::{Preset, preset};
-use rebound_sim::results::{GroupReport, RunReport, Writes};
+use rebound_sim::results::{GroupReport, RunReport, WriteCounts};
 use rebound_sim::scenario::{Action, ClientGroup, Plan};
 use rebound_sim::valkey::{Behaviour, Command};
 use serde_json::Value;
@@ -21,7 +21,7 @@ pub struct Versions<'a> {
 }
 
 /// Returns the warnings about a run. `requested` is the behaviour that the command line named.
-pub fn of_run(case: &Case, requested: Option<&String>, report: &RunReport) -> Vec<String> {
+pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) -> Vec<String> {
     let versions = Versions {
         simulated: &[case.behaviour],
         requested: requested.map_or(&[], std::slice::from_ref),
@@ -45,7 +45,7 @@ pub fn of_scenario(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
 }
 
 /// Returns a warning for each preset whose unverified values may have shaped the result.
-pub fn of_result(plan: &Plan, groups: &[GroupReport], writes: &Writes) -> Vec<String> {
+pub fn of_result(plan: &Plan, groups: &[GroupReport], writes: &WriteCounts) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
     for (index, report) in groups.iter().enumerate() {
         let Some(preset) = preset_of(plan, index) else {
@@ -199,7 +199,7 @@ fn substituted_versions(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
 }
 
 /// Returns the policy parameters that decide how a client handles what this group experienced.
-fn used_parameters(plan: &Plan, group: &GroupReport, writes: &Writes) -> Vec<&'static str> {
+fn used_parameters(plan: &Plan, group: &GroupReport, writes: &WriteCounts) -> Vec<&'static str> {
     const RECONNECTING: &[&str] = &["on_disconnect", "dial_attempts", "dial_backoff"];
     let mut used = Vec::new();
     for code in group.errors.keys() {

@@ -7,9 +7,9 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use rebound_engine::Time;
-use rebound_sim::client::{ClientId, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::Note as NodeNote;
+use rebound_sim::valkey::ServerEvent as NodeNote;
 use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 
 use super::app::{App, ListMode, LoopControl};
@@ -20,14 +20,14 @@ use super::text::Palette;
 use super::{press, view};
 
 mod moves;
-use rebound_batch::verify::Case;
+use rebound_batch::verify::RunSpec;
 
-fn case(scenario: &str) -> Case {
+fn case(scenario: &str) -> RunSpec {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("scenarios")
         .join(scenario);
     let plan = rebound_sim::scenario::load(&path).expect("a shipped scenario");
-    Case {
+    RunSpec {
         behaviour: plan.behaviour,
         plan: Arc::new(plan),
         seed: 1,
@@ -42,7 +42,7 @@ fn until(millis: u64) -> RecordingWindow {
     }
 }
 
-fn trace(case: &Case) -> Vec<Record> {
+fn trace(case: &RunSpec) -> Vec<Record> {
     let mut records = Vec::new();
     case.run(&mut records).expect("no panic");
     records

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rebound_sim::scenario::{Occasion, Trigger, TriggerMessage};
+use rebound_sim::scenario::{StepTiming, Trigger, TriggerMessage};
 use rebound_sim::valkey::NodeId;
 
 use super::*;
@@ -30,8 +30,8 @@ fn each_step_of_a_hand_over_is_a_state_with_a_trigger() {
     let scenes = critical.map(|entry| &entry.path.scenes[entry.scene].1);
     let steps: Vec<Trigger> = (scenes.filter(|scene| scene.about == [Some(old), Some(new)]))
         .filter_map(|scene| match scene.occasion {
-            Occasion::When { trigger, .. } => Some(trigger),
-            Occasion::At(_) => None,
+            StepTiming::When { trigger, .. } => Some(trigger),
+            StepTiming::At(_) => None,
         })
         .collect();
     let asks = Trigger::Sends(old, TriggerMessage::PsyncFailover);

@@ -2,10 +2,10 @@
 
 use rebound_engine::Time;
 use rebound_generate::swarm::{SENTINEL_DECISIONS, Scene};
-use rebound_sim::scenario::{Occasion, Plan, Trigger};
-use rebound_sim::sentinel::{Note as SentinelNote, Party, SentinelId};
+use rebound_sim::scenario::{Plan, StepTiming, Trigger};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::FaultKind;
-use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Note, Role};
+use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Role, ServerEvent};
 
 use super::point::{FailoverPhase, InFlight};
 
@@ -37,7 +37,7 @@ pub(crate) struct AbstractState {
     parts: Vec<NodeSummary>,
     in_flight: InFlight,
     /// The latest decision of a Sentinel.
-    decided: Option<SentinelNote>,
+    decided: Option<SentinelEvent>,
     /// True while a fault affects a server or a link between servers.
     has_fault: bool,
     phase: FailoverPhase,
@@ -74,7 +74,7 @@ pub(super) struct StateTracker<'p> {
     scene: Scene,
     /// A bit for each Sentinel that is attempting a failover.
     trying: u64,
-    decided: Option<SentinelNote>,
+    decided: Option<SentinelEvent>,
     active_faults: u32,
     /// The latest firing of each trigger.
     fired: Vec<(Trigger, Time)>,
@@ -114,13 +114,13 @@ impl<'p> StateTracker<'p> {
     }
 
     /// Applies a node's trace note.
-    pub(super) fn node(&mut self, at: Time, id: NodeId, note: &Note) {
+    pub(super) fn node(&mut self, at: Time, id: NodeId, note: &ServerEvent) {
         let place = usize::from(id.0);
         let part = &mut self.parts[place];
         let node_at = |addr| self.plan.addresses.node(addr);
         let mut trigger = None;
         match *note {
-            Note::Role {
+            ServerEvent::Role {
                 role,
                 primary,
                 link,
@@ -138,32 +138,32 @@ impl<'p> StateTracker<'p> {
                 }
                 (part.is_dead, part.role, part.link) = (false, role, link);
             }
-            Note::Failover { state, target, .. } => {
+            ServerEvent::Failover { state, target, .. } => {
                 part.failover = state;
                 let target = target.and_then(node_at).or(self.scene.primaries[place]);
                 self.scene.about = [Some(id), target];
                 trigger = Some(Trigger::FailoverState(id, state));
             }
-            Note::Cluster(
+            ServerEvent::Cluster(
                 ClusterEvent::ElectionPlanned { .. } | ClusterEvent::ElectionReset { .. },
             ) => self.set_candidacy(id, Candidacy::Waits),
-            Note::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
+            ServerEvent::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
                 self.set_candidacy(replica, Candidacy::Waits);
             }
-            Note::Cluster(ClusterEvent::ElectionStarted { .. }) => {
+            ServerEvent::Cluster(ClusterEvent::ElectionStarted { .. }) => {
                 self.set_candidacy(id, Candidacy::AsksForVotes);
             }
-            Note::Cluster(
+            ServerEvent::Cluster(
                 ClusterEvent::CannotFailOver { .. } | ClusterEvent::ManualFailoverEnded { .. },
             ) => part.candidacy = Candidacy::None,
-            Note::Gate { .. }
-            | Note::Released { .. }
-            | Note::Operator { .. }
-            | Note::Cluster(_)
-            | Note::Repeated { .. }
-            | Note::Published { .. }
-            | Note::Resync { .. }
-            | Note::Process(_) => return,
+            ServerEvent::Gate { .. }
+            | ServerEvent::Released { .. }
+            | ServerEvent::Operator { .. }
+            | ServerEvent::Cluster(_)
+            | ServerEvent::Repeated { .. }
+            | ServerEvent::Published { .. }
+            | ServerEvent::Resync { .. }
+            | ServerEvent::Process(_) => return,
         }
         self.changed(at, trigger);
     }
@@ -203,22 +203,28 @@ impl<'p> StateTracker<'p> {
     }
 
     /// Applies a Sentinel's event.
-    pub(super) fn sentinel(&mut self, at: Time, by: SentinelId, what: SentinelNote, about: Party) {
+    pub(super) fn sentinel(
+        &mut self,
+        at: Time,
+        by: SentinelId,
+        what: SentinelEvent,
+        about: InstanceId,
+    ) {
         let bit = 1_u64 << (by.0 % 64);
         let over = [
-            SentinelNote::ElectedLeader,
-            SentinelNote::NotElected,
-            SentinelNote::SwitchPrimary,
-            SentinelNote::Dies,
-            SentinelNote::HostDown,
+            SentinelEvent::ElectedLeader,
+            SentinelEvent::NotElected,
+            SentinelEvent::SwitchPrimary,
+            SentinelEvent::Dies,
+            SentinelEvent::HostDown,
         ];
-        if what == SentinelNote::TryFailover {
+        if what == SentinelEvent::TryFailover {
             self.trying |= bit;
         } else if over.contains(&what) {
             self.trying &= !bit;
         }
         let decides = SENTINEL_DECISIONS.contains(&what);
-        if let (true, Party::Node(node)) = (decides, about) {
+        if let (true, InstanceId::Node(node)) = (decides, about) {
             self.decided = Some(what);
             if !self.scene.about.contains(&Some(node)) {
                 self.scene.about = [self.scene.primaries[usize::from(node.0)], Some(node)];
@@ -236,7 +242,7 @@ impl<'p> StateTracker<'p> {
         }
         // No injection fits between two changes at the same instant, so they form one scene.
         if let Some((_, last)) = self.route.pop_if(|(_, last)| last.from >= at)
-            && let Occasion::When { .. } = last.occasion
+            && let StepTiming::When { .. } = last.occasion
         {
             occasion = occasion.or(Some(last.occasion));
         }
@@ -259,14 +265,14 @@ impl<'p> StateTracker<'p> {
         }
         let scene = Scene {
             from: at,
-            occasion: occasion.unwrap_or(Occasion::At(just_after(at))),
+            occasion: occasion.unwrap_or(StepTiming::At(just_after(at))),
             ..self.scene.clone()
         };
         self.route.push((state, scene));
     }
 
     /// Returns the condition that waits for this firing of `trigger` and for no earlier one.
-    fn fires(&mut self, trigger: Trigger, at: Time) -> Occasion {
+    fn fires(&mut self, trigger: Trigger, at: Time) -> StepTiming {
         let not_before = match self.fired.iter_mut().find(|(one, _)| *one == trigger) {
             Some((_, last)) => just_after(std::mem::replace(last, at)).min(at),
             None => {
@@ -274,7 +280,7 @@ impl<'p> StateTracker<'p> {
                 Time::ZERO
             }
         };
-        Occasion::When {
+        StepTiming::When {
             trigger,
             not_before,
         }

@@ -1,11 +1,11 @@
 //! The trace sink that records a run's coverage.
 
 use rebound_engine::Time;
-use rebound_net::{ConnId, Note as NetNote};
+use rebound_net::{ConnId, TcpEvent as NetNote};
 use rebound_sim::scenario::{HostRole, Plan, Trigger, TriggerMessage};
-use rebound_sim::trace::{Event, Record, Sending, Sink, Wants};
+use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
 use rebound_sim::valkey::{
-    BusKind, Command, CommandKind, Flags, GateVerdict, Message, Note, Reply, Request, Role,
+    BusKind, Command, CommandKind, Flags, GateVerdict, Message, Reply, Request, Role, ServerEvent,
 };
 
 use super::abstract_state::StateTracker;
@@ -91,8 +91,8 @@ impl<'p> CoverageSink<'p> {
 }
 
 impl Sink for CoverageSink<'_> {
-    fn wants(&self) -> Wants {
-        Wants::Sendings
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Sendings
     }
 
     fn record(&mut self, record: &Record) {
@@ -103,7 +103,7 @@ impl Sink for CoverageSink<'_> {
             Event::Net(note) => return self.net(at, note),
             Event::Node(
                 _,
-                Note::Gate {
+                ServerEvent::Gate {
                     command,
                     verdict,
                     belief,

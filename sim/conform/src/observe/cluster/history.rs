@@ -126,12 +126,12 @@ impl ClusterMilestone {
                 format!("{node} votes for {to} in election {}", nth(epoch))
             }
             MilestoneKind::Refuses(to, why) => {
-                format!("{node} refuses {to} its vote: {}", why.in_words())
+                format!("{node} refuses {to} its vote: {}", why.describe())
             }
             MilestoneKind::Wins(epoch) => format!("{node} wins election {}", nth(epoch)),
             MilestoneKind::TakesEpoch(_) => format!("{node} takes an epoch without a vote"),
             MilestoneKind::GivesUp(why) => {
-                format!("{node} gives up an election: {}", why.in_words())
+                format!("{node} gives up an election: {}", why.describe())
             }
             MilestoneKind::Expires => format!("{node} has no time left to be elected"),
             MilestoneKind::Accepts => format!("{node} is told to take over"),

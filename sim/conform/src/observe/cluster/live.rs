@@ -1,7 +1,7 @@
 //! Cluster histories of a live run and of the model's runs of the same scenario.
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::scenario::{Occasion, Plan};
+use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::valkey::NodeId;
 
 use super::compare::compare_histories;
@@ -25,8 +25,8 @@ pub(crate) fn compare_live(driven: &ClusterHistory, model: &[ClusterHistory]) ->
 /// Returns the time of the first timed step, or `begins` if there is none.
 fn first_step(plan: &Plan, begins: Time) -> Time {
     let times = plan.timeline.iter().filter_map(|item| match item.occasion {
-        Occasion::At(time) => Some(time + item.after),
-        Occasion::When { .. } => None,
+        StepTiming::At(time) => Some(time + item.after),
+        StepTiming::When { .. } => None,
     });
     times.min().unwrap_or(begins)
 }

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
-use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, CommandKind, GateVerdict, HashSlot, ManualEnd, NodeId,
-    Note as NodeNote, Reply, Resync, Role,
+    ClusterEvent, ClusterHealth, CommandKind, GateVerdict, HashSlot, ManualFailoverEnd, NodeId,
+    Reply, Resync, Role, ServerEvent as NodeNote,
 };
 
 use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, ShardWrites};
@@ -286,8 +286,8 @@ fn milestone_of(
         }
         ClusterEvent::ManualFailoverStarted { replica } => MilestoneKind::Pauses(name_of(replica)),
         ClusterEvent::ManualFailoverEnded { how } => match how {
-            ManualEnd::Over => return None,
-            ManualEnd::TimedOut => MilestoneKind::TimesOut,
+            ManualFailoverEnd::Over => return None,
+            ManualFailoverEnd::TimedOut => MilestoneKind::TimesOut,
         },
         ClusterEvent::EpochTaken { epoch, .. } => MilestoneKind::TakesEpoch(epoch),
         ClusterEvent::SlotsMoved { to, .. } => MilestoneKind::Learns(name_of(to)),

@@ -83,10 +83,10 @@ fn a_setting_that_only_moves_a_phase_within_its_range_is_found() {
         differing(&same),
         Vec::<&str>::new(),
         "{}",
-        crate::rows(&same)
+        crate::format_observations(&same)
     );
     let other = compare(&plan, behaviour, &runs(&scenario("600ms"), 1_000..1_040));
-    let told = crate::rows(&other);
+    let told = crate::format_observations(&other);
     assert_eq!(differing(&other), ["b: time spent in each state"], "{told}");
     assert!(told.contains("replica, link down: "), "{told}");
 }

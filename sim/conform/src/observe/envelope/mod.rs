@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::check::{Checks, Ending};
+use rebound_sim::check::{Checks, RunEnd};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Occasion, Plan};
+use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Behaviour, NodeId};
 use rebound_sim::world::Runner;
@@ -162,7 +162,7 @@ impl Envelope {
                 .map(|trace| sentinels::SentinelHistory::from_trace(&plan, begins, &trace.0));
             self.sentinel_histories.extend(sentinel_history);
             observed.end();
-            tolerant.end(&Ending {
+            tolerant.end(&RunEnd {
                 at: Time(report.virtual_ns),
                 healed_at: self.plan.limits.heal_at,
                 nodes: Vec::new(),
@@ -247,7 +247,7 @@ impl Envelope {
     /// cannot be compared.
     fn compare_triggers(&self, missed: &[usize]) -> Vec<Observation> {
         let items = self.plan.timeline.iter().enumerate();
-        let waiting = items.filter(|(_, item)| matches!(item.occasion, Occasion::When { .. }));
+        let waiting = items.filter(|(_, item)| matches!(item.occasion, StepTiming::When { .. }));
         let mut found = Vec::new();
         for (item, _) in waiting {
             let runs = self.runs.len();

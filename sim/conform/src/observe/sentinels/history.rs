@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_sim::sentinel::Note;
+use rebound_sim::sentinel::SentinelEvent;
 
 use crate::observe::statistics::Millis;
 
@@ -62,7 +62,7 @@ pub struct SentinelLogEntry {
     /// The Sentinel, such as `s1`.
     pub by: String,
     /// The kind of event.
-    pub what: Note,
+    pub what: SentinelEvent,
     /// The node or Sentinel that the event is about.
     pub about: String,
 }
@@ -138,27 +138,30 @@ const MIN_OUTAGE: Millis = 300.0;
 impl SentinelHistory {
     /// Returns the time of a milestone, if the run reached it.
     pub fn time(&self, of: SentinelMilestone) -> Option<Millis> {
-        let first = |what: Note, about: Option<&str>| {
+        let first = |what: SentinelEvent, about: Option<&str>| {
             let mut said = self.said.iter();
             let found = said
                 .find(|said| said.what == what && about.is_none_or(|about| said.about == about));
             found.map(|said| said.at)
         };
         match of {
-            SentinelMilestone::Down => first(Note::Down, Some(&self.primary)),
-            SentinelMilestone::ObjectivelyDown => first(Note::ObjectivelyDown, None),
-            SentinelMilestone::Elected => first(Note::ElectedLeader, None),
-            SentinelMilestone::NotElected => first(Note::NotElected, None),
-            SentinelMilestone::Ordered => first(Note::WaitPromotion, None),
-            SentinelMilestone::Promoted => first(Note::Promoted, None),
-            SentinelMilestone::FirstSwitch => first(Note::SwitchPrimary, None),
+            SentinelMilestone::Down => first(SentinelEvent::Down, Some(&self.primary)),
+            SentinelMilestone::ObjectivelyDown => first(SentinelEvent::ObjectivelyDown, None),
+            SentinelMilestone::Elected => first(SentinelEvent::ElectedLeader, None),
+            SentinelMilestone::NotElected => first(SentinelEvent::NotElected, None),
+            SentinelMilestone::Ordered => first(SentinelEvent::WaitPromotion, None),
+            SentinelMilestone::Promoted => first(SentinelEvent::Promoted, None),
+            SentinelMilestone::FirstSwitch => first(SentinelEvent::SwitchPrimary, None),
             SentinelMilestone::LastSwitch => {
                 let switches = self.said.iter().rev();
-                let mut switches = switches.filter(|said| said.what == Note::SwitchPrimary);
+                let mut switches =
+                    switches.filter(|said| said.what == SentinelEvent::SwitchPrimary);
                 switches.next().map(|said| said.at)
             }
-            SentinelMilestone::Converted => first(Note::ConvertToReplica, Some(&self.primary)),
-            SentinelMilestone::Fixed => first(Note::FixReplica, None),
+            SentinelMilestone::Converted => {
+                first(SentinelEvent::ConvertToReplica, Some(&self.primary))
+            }
+            SentinelMilestone::Fixed => first(SentinelEvent::FixReplica, None),
             SentinelMilestone::ServedAgain => {
                 let clients = self.clients.iter();
                 let own = clients.filter(|(name, _)| !LIBRARIES.contains(&name.as_str()));
@@ -179,11 +182,11 @@ impl SentinelHistory {
     /// are random. A Sentinel's repeated events are numbered.
     pub(super) fn by_role(&self) -> Vec<(String, Millis)> {
         let mut times: BTreeMap<(String, String), u32> = BTreeMap::new();
-        let promoted = self.first_about(Note::Selected);
+        let promoted = self.first_about(SentinelEvent::Selected);
         let leaders: BTreeSet<&str> = self
             .said
             .iter()
-            .filter(|said| said.what == Note::ElectedLeader)
+            .filter(|said| said.what == SentinelEvent::ElectedLeader)
             .map(|said| said.by.as_str())
             .collect();
         let whom = |said: &SentinelLogEntry| match said.about.as_str() {
@@ -211,7 +214,7 @@ impl SentinelHistory {
         self.said.iter().map(describe).collect()
     }
 
-    fn first_about(&self, what: Note) -> Option<&str> {
+    fn first_about(&self, what: SentinelEvent) -> Option<&str> {
         let mut said = self.said.iter();
         let first = said.find(|said| said.what == what);
         first.map(|said| said.about.as_str())

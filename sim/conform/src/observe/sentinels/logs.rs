@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rebound_sim::sentinel::Note;
+use rebound_sim::sentinel::SentinelEvent;
 
 use super::history::{SentinelHistory, SentinelLogEntry};
 use super::script::SentinelScript;
@@ -86,21 +86,24 @@ pub(crate) struct InstanceNames {
 impl InstanceNames {
     /// Parses a logged event into its kind and its subject. An event without a subject concerns the
     /// Sentinel itself.
-    pub(crate) fn parse_event(&self, text: &str) -> Option<(Note, Option<String>)> {
+    pub(crate) fn parse_event(&self, text: &str) -> Option<(SentinelEvent, Option<String>)> {
         let mut words = text.split(' ');
         let first = words.next()?;
-        let what = Note::events().find(|note| note.name() == first)?;
+        let what = SentinelEvent::events().find(|note| note.name() == first)?;
         let words: Vec<&str> = words.collect();
         let at = |index: usize| {
             let port = words.get(index)?.parse().ok()?;
             self.ports.get(&port).cloned()
         };
-        let about = if what == Note::SwitchPrimary {
+        let about = if what == SentinelEvent::SwitchPrimary {
             // `m host port host port`: the new address is the second one.
             at(4)
-        } else if what == Note::VoteForLeader {
+        } else if what == SentinelEvent::VoteForLeader {
             self.ids.get(*words.first()?).cloned()
-        } else if matches!(what, Note::NewEpoch | Note::TiltBegins | Note::TiltEnds) {
+        } else if matches!(
+            what,
+            SentinelEvent::NewEpoch | SentinelEvent::TiltBegins | SentinelEvent::TiltEnds
+        ) {
             None
         } else {
             // `sentinel id host port @ …`, `master m host port`, `slave name host port @ …`.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::scenario::{MONITORED, quoted};
-use rebound_sim::sentinel::{Note, Release};
+use rebound_sim::sentinel::{SentinelEvent, SentinelRelease};
 use serde_json::{Value, json};
 
 use super::history::LIBRARIES;
@@ -199,8 +199,8 @@ impl SentinelScript {
             (self.is_sentinel(&before.who)).then(|| (before.who.clone(), what, about))
         });
         let cause = said.find(|(by, what, about)| {
-            *what == Note::ElectedLeader && by == node
-                || *what == Note::Selected && about.as_ref() == Some(&node.to_lowercase())
+            *what == SentinelEvent::ElectedLeader && by == node
+                || *what == SentinelEvent::Selected && about.as_ref() == Some(&node.to_lowercase())
         });
         let action = match sig {
             "SIGKILL" => {
@@ -230,7 +230,7 @@ impl SentinelScript {
         });
         let item = match (cause, hands_over) {
             (Some((_, what, _)), _) => {
-                if what == Note::Selected {
+                if what == SentinelEvent::Selected {
                     self.selected = Some(node.to_lowercase());
                 }
                 json!({"when": {"node": "sentinel", "says": what.name()}, "do": action})
@@ -369,7 +369,7 @@ impl SentinelScript {
         groups
     }
 
-    pub(super) fn parse_event(&self, text: &str) -> Option<(Note, Option<String>)> {
+    pub(super) fn parse_event(&self, text: &str) -> Option<(SentinelEvent, Option<String>)> {
         self.names.parse_event(text)
     }
 
@@ -414,10 +414,10 @@ impl SentinelScript {
 /// Returns the model's Sentinel release for a server version.
 fn release(label: &str) -> &'static str {
     let version = label.strip_prefix("redis-").unwrap_or(label);
-    match Release::of_server(version) {
-        Release::V8_0 => "8.0",
-        Release::V9_0_0 => "9.0.0",
-        Release::V9_0 => "9.0",
-        Release::V9_1_0 => "9.1.0",
+    match SentinelRelease::of_server(version) {
+        SentinelRelease::V8_0 => "8.0",
+        SentinelRelease::V9_0_0 => "9.0.0",
+        SentinelRelease::V9_0 => "9.0",
+        SentinelRelease::V9_1_0 => "9.1.0",
     }
 }

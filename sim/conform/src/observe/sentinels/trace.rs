@@ -1,9 +1,9 @@
 //! Extraction of a Sentinel history from the trace of a model run or a live run.
 
 use rebound_engine::Time;
-use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_sim::scenario::Plan;
-use rebound_sim::sentinel::{Note, Party};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::NodeId;
 
@@ -30,14 +30,14 @@ impl SentinelHistory {
     /// Builds the history from `begins` on. Nodes are named by letters, as in recordings.
     pub(crate) fn from_trace(plan: &Plan, begins: Time, records: &[Record]) -> SentinelHistory {
         let millis = |at: Time| (at.nanos() as Millis - begins.nanos() as Millis) / 1e6;
-        let name_of = |party: Party| match party {
-            Party::Node(NodeId(node)) => char::from(b'a' + node as u8).to_string(),
-            Party::Sentinel(sentinel) => format!("s{}", sentinel.0 + 1),
+        let name_of = |party: InstanceId| match party {
+            InstanceId::Node(NodeId(node)) => char::from(b'a' + node as u8).to_string(),
+            InstanceId::Sentinel(sentinel) => format!("s{}", sentinel.0 + 1),
         };
         let watched = plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
         let mut history = SentinelHistory {
             end: millis(plan.limits.load_until),
-            primary: name_of(Party::Node(watched.unwrap_or(NodeId(0)))),
+            primary: name_of(InstanceId::Node(watched.unwrap_or(NodeId(0)))),
             ..SentinelHistory::default()
         };
         for Record { at, event } in records {
@@ -46,9 +46,9 @@ impl SentinelHistory {
                 by, what, about, ..
             } = *event
             {
-                let by = name_of(Party::Sentinel(by));
+                let by = name_of(InstanceId::Sentinel(by));
                 // The log line of a new epoch has no subject.
-                let about = if what == Note::NewEpoch {
+                let about = if what == SentinelEvent::NewEpoch {
                     by.clone()
                 } else {
                     name_of(about)
@@ -59,7 +59,7 @@ impl SentinelHistory {
                     what,
                     about,
                 };
-                if at >= 0.0 && at <= history.end && !what.is_of_process() {
+                if at >= 0.0 && at <= history.end && !what.is_process_event() {
                     history.said.push(said);
                 }
             } else if let Event::Client(id, ClientNote::Ended { outcome, from, .. }) = *event {
@@ -71,7 +71,7 @@ impl SentinelHistory {
                 let client = history.clients.entry(name).or_default();
                 if outcome == CommandOutcome::Served {
                     let by = plan.addresses.node(from);
-                    let by = by.map(|node| name_of(Party::Node(node)));
+                    let by = by.map(|node| name_of(InstanceId::Node(node)));
                     client.served.push((at, by.unwrap_or_default()));
                     // These clients only write.
                     history.writes.0 += 1;

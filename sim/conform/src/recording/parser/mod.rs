@@ -1,6 +1,6 @@
 //! The parser of recordings, which reports the first problem in one clear message.
 
-use rebound_sim::scenario::{hint, phrase, quoted};
+use rebound_sim::scenario::{hint, quoted, reword_serde_error};
 use serde_json::error::Category;
 use serde_json::{Map, Value};
 
@@ -261,7 +261,7 @@ fn check_once(
 fn parse_line(index: usize, text: &str) -> Result<RecordedLine, RecordingError> {
     let wrong = |found: String, expected: String| RecordingError::at(index, found, expected);
     let value: Value = serde_json::from_str(text).map_err(|error| {
-        let why = phrase(&error.to_string());
+        let why = reword_serde_error(&error.to_string());
         let column = error.column();
         wrong(
             format!("invalid JSON (column {column}: {why})"),
@@ -308,7 +308,7 @@ fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
         Some(Value::String(who)) => format!("a line \"{named}\" of {}", quoted(who)),
         _ => format!("a line \"{named}\""),
     };
-    let message = phrase(error);
+    let message = reword_serde_error(error);
     if let Some(name) = message.strip_prefix("missing field ") {
         return (format!("{here} without {name}"), format!("field {name}"));
     }

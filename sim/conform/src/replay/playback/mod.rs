@@ -6,7 +6,7 @@ mod script;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
-    AddressBook, Behaviour, Config, LinkState, NodeId, Note, ReplId, Role, SnapshotReader,
+    AddressBook, Behaviour, Config, LinkState, NodeId, ReplId, Role, ServerEvent, SnapshotReader,
 };
 
 use super::calibration::Calibration;
@@ -168,7 +168,7 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
 
 /// Returns the state that `INFO` would report, or `None` for a dead process.
 fn state(harness: &Harness, node: NodeId) -> Option<InfoState> {
-    let belief = harness.server(node).belief();
+    let belief = harness.server(node).replication_status();
     harness.is_running(node).then_some(InfoState {
         role: belief.role,
         failover: belief.failover,
@@ -194,7 +194,7 @@ impl PlaybackTracker {
         for (node, note) in std::mem::take(&mut harness.events) {
             self.passing.note(harness.now, node, &note);
             // One event loop iteration may pass through a state, and a poll in it would show that.
-            if let Note::Failover { state, .. } = note
+            if let ServerEvent::Failover { state, .. } = note
                 && let Some((_, last)) = self.states[usize::from(node.0)].last().copied()
                 && last.failover != state
             {
@@ -220,7 +220,7 @@ impl PlaybackTracker {
 
 /// Returns whether the condition that the script waits for holds.
 fn is_met(wait: ScriptCondition, harness: &Harness, handshakes: &HandshakeProgress) -> bool {
-    let linked = |node| harness.server(node).belief().link == LinkState::Up;
+    let linked = |node| harness.server(node).replication_status().link == LinkState::Up;
     let online = |node| {
         let primary = harness
             .primary_of(node)

@@ -1,7 +1,7 @@
 //! Playback of the recorded script: process and proxy actions, operator commands and waits.
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::valkey::{Clock, Command, NodeId, ReplId, Reply};
+use rebound_sim::valkey::{Command, HostClock, NodeId, ReplId, Reply};
 
 use super::{HandshakeProgress, ReplayPlan, is_met};
 use crate::harness::{ClientHandle, Harness};
@@ -156,9 +156,9 @@ impl<'a> ScriptDriver<'a> {
                     harness.start(*node);
                 } else {
                     let late = self.plan.calibration.clocks[usize::from(node.0)].late;
-                    let clock = Clock {
+                    let clock = HostClock {
                         late,
-                        ..Clock::default()
+                        ..HostClock::default()
                     };
                     let phase = self.phase(*node, harness.now);
                     harness.launch(*node, phase, clock);

@@ -1,7 +1,7 @@
 //! Election timing, ranks and abandonment, by version. The figures are those of
 //! `clusterHandleReplicaFailover` (cluster_legacy.c) at each release.
 
-use rebound_sim::valkey::{ElectionReset, Note, Persistence};
+use rebound_sim::valkey::{ElectionReset, Persistence, ServerEvent};
 
 use super::*;
 
@@ -27,7 +27,7 @@ pub(super) fn until_seen(
 pub(super) fn forget(harness: &mut Harness) {
     harness
         .events
-        .retain(|(_, note)| !matches!(note, Note::Cluster(_)));
+        .retain(|(_, note)| !matches!(note, ServerEvent::Cluster(_)));
 }
 
 /// Returns a node's planned elections as (delay in milliseconds, rank, rank of its primary).

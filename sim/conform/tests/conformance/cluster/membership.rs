@@ -31,7 +31,7 @@ fn others_forget_with_a_node_and_a_live_one_comes_back() {
     ] {
         let mut harness = cluster(version);
         harness.advance(PINGED);
-        let reply = asked(&mut harness, A, Command::ClusterPeer(Relation::Forget, D));
+        let reply = asked(&mut harness, A, Command::ClusterPeer(PeerAction::Forget, D));
         assert_eq!(reply, Some(Reply::Ok), "{version}");
         harness.advance(PINGED);
         assert_eq!(forgotten(&harness, C, D) > 0, all, "{version}");
@@ -51,27 +51,27 @@ fn forget_and_replicate_reject_invalid_nodes() {
     for (node, command, error) in [
         (
             A,
-            Command::ClusterPeer(Relation::Forget, A),
+            Command::ClusterPeer(PeerAction::Forget, A),
             ErrorKind::ForgetMyself,
         ),
         (
             B,
-            Command::ClusterPeer(Relation::Forget, A),
+            Command::ClusterPeer(PeerAction::Forget, A),
             ErrorKind::ForgetPrimary,
         ),
         (
             A,
-            Command::ClusterPeer(Relation::Replicate, A),
+            Command::ClusterPeer(PeerAction::Replicate, A),
             ErrorKind::ReplicateMyself,
         ),
         (
             A,
-            Command::ClusterPeer(Relation::Replicate, B),
+            Command::ClusterPeer(PeerAction::Replicate, B),
             ErrorKind::ReplicateReplica,
         ),
         (
             A,
-            Command::ClusterPeer(Relation::Replicate, C),
+            Command::ClusterPeer(PeerAction::Replicate, C),
             ErrorKind::ReplicateNotEmpty,
         ),
     ] {
@@ -79,7 +79,7 @@ fn forget_and_replicate_reject_invalid_nodes() {
         assert_eq!(reply, Some(Reply::Error(error)), "{command:?}");
     }
     assert_eq!(
-        asked(&mut harness, A, Command::ClusterPeer(Relation::Forget, D)),
+        asked(&mut harness, A, Command::ClusterPeer(PeerAction::Forget, D)),
         Some(Reply::Ok)
     );
     let unknown = Some(Reply::Error(ErrorKind::UnknownNode));
@@ -87,19 +87,19 @@ fn forget_and_replicate_reject_invalid_nodes() {
         asked(
             &mut harness,
             A,
-            Command::ClusterPeer(Relation::Replicate, D)
+            Command::ClusterPeer(PeerAction::Replicate, D)
         ),
         unknown
     );
     // Another node may have forgotten it first.
     assert_eq!(
-        asked(&mut harness, A, Command::ClusterPeer(Relation::Forget, D)),
+        asked(&mut harness, A, Command::ClusterPeer(PeerAction::Forget, D)),
         Some(Reply::Ok)
     );
     let mut old = cluster("6.2");
-    asked(&mut old, A, Command::ClusterPeer(Relation::Forget, D));
+    asked(&mut old, A, Command::ClusterPeer(PeerAction::Forget, D));
     assert_eq!(
-        asked(&mut old, A, Command::ClusterPeer(Relation::Forget, D)),
+        asked(&mut old, A, Command::ClusterPeer(PeerAction::Forget, D)),
         unknown
     );
 }
@@ -113,13 +113,13 @@ fn a_forgotten_node_can_be_met_again() {
         asked(
             &mut harness,
             node,
-            Command::ClusterPeer(Relation::Forget, D),
+            Command::ClusterPeer(PeerAction::Forget, D),
         );
     }
     harness.advance(PINGED);
     let health = harness.server(A).cluster_health();
     assert_eq!(health, Some(ClusterHealth::NotCovered));
-    asked(&mut harness, A, Command::ClusterPeer(Relation::Meet, D));
+    asked(&mut harness, A, Command::ClusterPeer(PeerAction::Meet, D));
     // The other nodes' bans expire before they hear of it.
     harness.advance(Duration::secs(65));
     assert_agreed(&harness, 4);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::counters::{Contradiction, contradiction};
 use super::operation::{Action, Operation};
 use super::operations::{OperationOrigin, answered_by};
-use rebound_history::single::{self, judge};
+use rebound_history::single::{self, is_linearizable};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Value, WriteId};
 
@@ -20,8 +20,8 @@ pub(super) fn describe<'a>(
     origin: impl Fn(usize) -> &'a OperationOrigin,
 ) -> (usize, String) {
     let plain: Vec<single::Operation> = all.iter().map(Operation::to_history).collect();
-    let last = single::shortest(&plain);
-    let state = single::until(&plain, all[last].returned);
+    let last = single::first_violation(&plain);
+    let state = single::prefix_until(&plain, all[last].returned);
     let before = state.len() - 1;
     let (indices, history): (Vec<usize>, Vec<single::Operation>) = state.into_iter().unzip();
     let position = indices.iter().position(|index| *index == last);
@@ -104,7 +104,7 @@ fn minimize(history: &[single::Operation]) -> Vec<usize> {
     let mut kept: Vec<usize> = (0..history.len()).collect();
     let fails = |indices: &[usize]| {
         let some: Vec<single::Operation> = indices.iter().map(|index| history[*index]).collect();
-        judge(&some) == Ok(false)
+        is_linearizable(&some) == Ok(false)
     };
     type Units = fn(&[single::Operation], &[usize]) -> Vec<Vec<usize>>;
     let groups: [Units; 3] = [values, reads, removals];

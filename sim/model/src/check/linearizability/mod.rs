@@ -20,8 +20,8 @@ use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_engine::Time;
-use rebound_history::single::{MOST_STEPS, judge, prepare};
-use rebound_history::{MOST_OPEN, Undecided};
+use rebound_history::single::{MAX_STEPS, is_linearizable, prepare};
+use rebound_history::{MAX_OPEN, Undecided};
 use rebound_scenario::scenario::Plan;
 
 pub(super) struct Linearizability {
@@ -72,7 +72,7 @@ impl Linearizability {
         let plain: Vec<_> = all.iter().map(Operation::to_history).collect();
         let history: Vec<_> = prepare(&plain).into_iter().map(|(_, one)| one).collect();
         let key = &self.plan.names().key(all[0].key);
-        match judge(&history) {
+        match is_linearizable(&history) {
             Ok(true) => {}
             Ok(false) => findings.add(Cause::NoOrder, || {
                 let origin =
@@ -82,11 +82,11 @@ impl Linearizability {
                 RawFinding::of_command(Cause::NoOrder, at, command, why)
             }),
             Err(Undecided::TooManyOpen(open)) => undecided(key, end, findings, || {
-                format!("{open} operations on it were open at once, and the limit is {MOST_OPEN}")
+                format!("{open} operations on it were open at once, and the limit is {MAX_OPEN}")
             }),
             Err(Undecided::TooLong(open)) => undecided(key, end, findings, || {
                 format!(
-                    "{MOST_STEPS} steps were not enough to place one operation on it, with {open} \
+                    "{MAX_STEPS} steps were not enough to place one operation on it, with {open} \
                      open at once"
                 )
             }),

@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_history::single;
-use rebound_server::valkey::{CommandKind, Value, WriteId, Writes};
+use rebound_server::valkey::{CommandKind, Value, WriteEffect, WriteId};
 
 /// The effect or result of an operation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -21,10 +21,10 @@ impl Action {
     /// Returns the action of a write by a command of `kind`, or `None` if the check ignores it.
     pub(super) fn of_write(kind: CommandKind, write: WriteId) -> Option<Action> {
         match kind.writes() {
-            Writes::Sets => Some(Action::Write(write)),
-            Writes::Removes => Some(Action::Remove),
-            Writes::Increments => Some(Action::Increment(None)),
-            Writes::Nothing | Writes::Otherwise => None,
+            WriteEffect::Sets => Some(Action::Write(write)),
+            WriteEffect::Removes => Some(Action::Remove),
+            WriteEffect::Increments => Some(Action::Increment(None)),
+            WriteEffect::Nothing | WriteEffect::Otherwise => None,
         }
     }
 }

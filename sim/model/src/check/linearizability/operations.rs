@@ -5,9 +5,9 @@ use std::sync::Arc;
 use super::operation::{Action, Operation};
 use crate::check::history::{CommandRef, HistoryEvent, HistoryScope};
 use crate::trace::{Event, Record, Sink};
-use rebound_client::{Saw, WriteRange, WrittenKeys};
+use rebound_client::{ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
-use rebound_history::Recorded;
+use rebound_history::RecordedOperation;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, Value, WriteId};
 
@@ -94,7 +94,7 @@ impl Operations {
         }
     }
 
-    fn acknowledged(&mut self, now: Time, writes: WriteRange, from: Addr, saw: Saw) {
+    fn acknowledged(&mut self, now: Time, writes: WriteRange, from: Addr, saw: ReadResult) {
         for write in writes.first.0..writes.first.0.saturating_add(u32::from(writes.count)) {
             let Some(Some(position)) = self.writes.get(write as usize) else {
                 continue;
@@ -102,7 +102,7 @@ impl Operations {
             let position = *position as usize;
             let operation = &mut self.all[position];
             operation.returned = now;
-            if let (Action::Increment(count), Saw::Value(Value::Number(number))) =
+            if let (Action::Increment(count), ReadResult::Value(Value::Number(number))) =
                 (&mut operation.action, saw)
             {
                 *count = Some(number);
@@ -166,7 +166,7 @@ impl RunHistory {
         let all = self.operations.all.iter().zip(&self.operations.origin);
         let recorded = all.map(|(operation, origin)| {
             let (client, number, kind) = origin.command;
-            Recorded {
+            RecordedOperation {
                 key: operation.key,
                 operation: operation.to_history(),
                 client: self.plan.client_name(client),
@@ -174,7 +174,7 @@ impl RunHistory {
                 node: origin.from.map(|from| answered_by(&self.plan, from)),
             }
         });
-        rebound_history::edn(&recorded.collect::<Vec<_>>())
+        rebound_history::to_edn(&recorded.collect::<Vec<_>>())
     }
 }
 

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use crate::trace::{Event, FaultKind};
 use rebound_scenario::results::{StepOutcome, StepReport};
 use rebound_scenario::scenario::{Action, Plan, SentinelAction};
-use rebound_server::sentinel::{Note as SentinelNote, Party, SentinelCommand, SentinelId};
+use rebound_server::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
 use rebound_server::valkey::{
-    Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualEnd, MigrationFailure,
-    MigrationStep, NodeId, Note, Reply, Role,
+    Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualFailoverEnd,
+    MigrationFailure, MigrationStep, NodeId, Reply, Role, ServerEvent,
 };
 
 /// The reason why a step did not take effect.
@@ -22,19 +22,19 @@ pub(super) enum StepProblem {
     NotReached,
     /// A fault was triggered after `phases.faults_until`.
     AfterHealing,
-    NotRunning(Party),
-    AlreadyRunning(Party),
+    NotRunning(InstanceId),
+    AlreadyRunning(InstanceId),
     StillBooting(NodeId),
     HostIsDown(NodeId),
     NoLeader,
     /// `REPLICAOF` names an address at which nothing listens.
     UnknownPrimary(Addr),
     Rejected(NodeId, Command, Reply),
-    Refused(SentinelId, SentinelNote),
+    Refused(SentinelId, SentinelEvent),
     Unanswered(NodeId, Command),
-    Died(Party),
+    Died(InstanceId),
     FailoverEnded(FailoverEnd),
-    SentinelAborted(SentinelId, SentinelNote),
+    SentinelAborted(SentinelId, SentinelEvent),
     MigrationFailed(MigrationFailure),
     /// The run ended while the failover or slot migration was in progress.
     InProgress,
@@ -51,7 +51,7 @@ struct OperatorRequest {
 struct PendingOperation {
     step: usize,
     kind: OperationKind,
-    process: Party,
+    process: InstanceId,
     /// `true` if a fault or another command may have kept it from completing.
     disturbed: bool,
 }
@@ -137,11 +137,12 @@ impl StepTracker {
                     node,
                     command,
                 });
-                let started = operation_of(command).map(|kind| operation(kind, Party::Node(node)));
+                let started =
+                    operation_of(command).map(|kind| operation(kind, InstanceId::Node(node)));
                 self.operations.extend(started);
                 if let Command::ReplicaOf(Some(primary)) = command
                     && plan.addresses.node(primary).is_none()
-                    && plan.led_at(primary).is_none()
+                    && plan.dns_name_at(primary).is_none()
                 {
                     self.skip(step, StepProblem::UnknownPrimary(primary));
                 }
@@ -150,7 +151,12 @@ impl StepTracker {
             (action, sentinel)
         {
             let failovers = commands.iter().filter(|it| **it != SentinelCommand::Reset);
-            let started = |_| operation(OperationKind::SentinelFailover, Party::Sentinel(sentinel));
+            let started = |_| {
+                operation(
+                    OperationKind::SentinelFailover,
+                    InstanceId::Sentinel(sentinel),
+                )
+            };
             self.operations.extend(failovers.map(started));
         }
     }
@@ -165,7 +171,7 @@ impl StepTracker {
     }
 
     /// Ends the operations of `process` without success.
-    fn abandon(&mut self, process: Party, problem: StepProblem) {
+    fn abandon(&mut self, process: InstanceId, problem: StepProblem) {
         while let Some(index) = self.operations.iter().position(|it| it.process == process) {
             let operation = self.operations.remove(index);
             self.fail(operation.step, operation.outcome(), problem);
@@ -192,11 +198,11 @@ impl StepTracker {
         }
     }
 
-    fn observe_node(&mut self, node: NodeId, note: &Note) {
-        let process = Party::Node(node);
+    fn observe_node(&mut self, node: NodeId, note: &ServerEvent) {
+        let process = InstanceId::Node(node);
         match *note {
-            Note::Operator { command, reply, .. } => self.replied(node, command, reply),
-            Note::Role { role, .. } => {
+            ServerEvent::Operator { command, reply, .. } => self.replied(node, command, reply),
+            ServerEvent::Role { role, .. } => {
                 let before = self.roles[usize::from(node.0)].replace(role);
                 if (before, role) == (Some(Role::Replica), Role::Primary) {
                     self.operations
@@ -204,7 +210,7 @@ impl StepTracker {
                     self.disturb();
                 }
             }
-            Note::Failover { how, .. } => match how {
+            ServerEvent::Failover { how, .. } => match how {
                 FailoverEnd::Aborted => {
                     self.disturb();
                     self.abandon(process, StepProblem::FailoverEnded(how));
@@ -215,17 +221,17 @@ impl StepTracker {
                 FailoverEnd::Success => self.operations.retain(|it| it.process != process),
                 FailoverEnd::Underway | FailoverEnd::Forced => {}
             },
-            Note::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
+            ServerEvent::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
                 let others = self.operations.iter_mut();
-                let others = others.filter(|it| it.process != Party::Node(replica));
+                let others = others.filter(|it| it.process != InstanceId::Node(replica));
                 others.for_each(|other| other.disturbed = true);
             }
-            Note::Cluster(ClusterEvent::ManualFailoverEnded {
-                how: ManualEnd::TimedOut,
+            ServerEvent::Cluster(ClusterEvent::ManualFailoverEnded {
+                how: ManualFailoverEnd::TimedOut,
             }) => self.abandon(process, StepProblem::FailoverEnded(FailoverEnd::TimedOut)),
-            Note::Cluster(ClusterEvent::SlotMigration { step, peer, .. }) => {
+            ServerEvent::Cluster(ClusterEvent::SlotMigration { step, peer, .. }) => {
                 if step == MigrationStep::Succeeds {
-                    let ends = [process, Party::Node(peer)];
+                    let ends = [process, InstanceId::Node(peer)];
                     self.operations.retain(|it| {
                         it.kind != OperationKind::Migration || !ends.contains(&it.process)
                     });
@@ -236,13 +242,13 @@ impl StepTracker {
                     self.abandon(process, StepProblem::MigrationFailed(why));
                 }
             }
-            Note::Cluster(_)
-            | Note::Gate { .. }
-            | Note::Released { .. }
-            | Note::Repeated { .. }
-            | Note::Published { .. }
-            | Note::Resync { .. }
-            | Note::Process(_) => {}
+            ServerEvent::Cluster(_)
+            | ServerEvent::Gate { .. }
+            | ServerEvent::Released { .. }
+            | ServerEvent::Repeated { .. }
+            | ServerEvent::Published { .. }
+            | ServerEvent::Resync { .. }
+            | ServerEvent::Process(_) => {}
         }
     }
 
@@ -264,9 +270,9 @@ impl StepTracker {
         }
     }
 
-    fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelNote) {
-        let process = Party::Sentinel(sentinel);
-        if note.is_of_process() || note == SentinelNote::Reset {
+    fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelEvent) {
+        let process = InstanceId::Sentinel(sentinel);
+        if note.is_process_event() || note == SentinelEvent::Reset {
             self.disturb();
         }
         if note.is_refusal() {
@@ -281,16 +287,16 @@ impl StepTracker {
             }
         } else if note.aborts_failover() {
             self.abandon(process, StepProblem::SentinelAborted(sentinel, note));
-        } else if matches!(note, SentinelNote::Dies | SentinelNote::HostDown) {
+        } else if matches!(note, SentinelEvent::Dies | SentinelEvent::HostDown) {
             self.dead_sentinels.push(sentinel);
             self.abandon(process, StepProblem::Died(process));
-        } else if note == SentinelNote::StartsAgain {
+        } else if note == SentinelEvent::StartsAgain {
             self.dead_sentinels.retain(|dead| *dead != sentinel);
         }
     }
 
     fn node_died(&mut self, node: NodeId) {
-        let process = Party::Node(node);
+        let process = InstanceId::Node(node);
         self.roles[usize::from(node.0)] = None;
         self.abandon(process, StepProblem::Died(process));
         while let Some(index) = self.requests.iter().position(|it| it.node == node) {
@@ -347,8 +353,8 @@ impl PendingOperation {
 
     fn completes_with_promotion(&self, promoted: NodeId) -> bool {
         match self.kind {
-            OperationKind::Failover => self.process != Party::Node(promoted),
-            OperationKind::ClusterFailover => self.process == Party::Node(promoted),
+            OperationKind::Failover => self.process != InstanceId::Node(promoted),
+            OperationKind::ClusterFailover => self.process == InstanceId::Node(promoted),
             OperationKind::SentinelFailover => true,
             OperationKind::Migration => false,
         }

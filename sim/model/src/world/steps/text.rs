@@ -3,10 +3,10 @@
 use crate::world::steps::StepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
-    Action, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage, WhichSentinel,
+    Action, PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, Trigger, TriggerMessage,
     nearest,
 };
-use rebound_server::sentinel::{Party, SentinelCommand, Way};
+use rebound_server::sentinel::{FailoverMode, InstanceId, SentinelCommand};
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
 /// Describes an action in a few words, such as `FAILOVER on old` or `crash new`.
@@ -27,8 +27,8 @@ pub(super) fn action(plan: &Plan, action: &Action) -> String {
         }
         Action::Sentinel(which, action) => {
             let sentinel = match which {
-                WhichSentinel::This(sentinel) => plan.names().sentinel(*sentinel),
-                WhichSentinel::Leader => "sentinel/leader".to_owned(),
+                SentinelTarget::This(sentinel) => plan.names().sentinel(*sentinel),
+                SentinelTarget::Leader => "sentinel/leader".to_owned(),
             };
             format!("{} {sentinel}", sentinel_action(action))
         }
@@ -47,10 +47,10 @@ pub(super) fn action(plan: &Plan, action: &Action) -> String {
     }
 }
 
-fn process_name(plan: &Plan, process: Party) -> String {
+fn process_name(plan: &Plan, process: InstanceId) -> String {
     match process {
-        Party::Node(node) => plan.node_name(node).to_owned(),
-        Party::Sentinel(sentinel) => plan.names().sentinel(sentinel),
+        InstanceId::Node(node) => plan.node_name(node).to_owned(),
+        InstanceId::Sentinel(sentinel) => plan.names().sentinel(sentinel),
     }
 }
 
@@ -58,8 +58,10 @@ fn sentinel_action(action: &SentinelAction) -> String {
     match action {
         SentinelAction::Commands(commands) => {
             let commands = commands.iter().map(|command| match command {
-                SentinelCommand::Failover(Way::Classic) => "SENTINEL FAILOVER",
-                SentinelCommand::Failover(Way::Coordinated) => "SENTINEL FAILOVER COORDINATED",
+                SentinelCommand::Failover(FailoverMode::Classic) => "SENTINEL FAILOVER",
+                SentinelCommand::Failover(FailoverMode::Coordinated) => {
+                    "SENTINEL FAILOVER COORDINATED"
+                }
                 SentinelCommand::Reset => "SENTINEL RESET",
             });
             format!("{} on", commands.collect::<Vec<_>>().join("; "))
@@ -129,7 +131,7 @@ pub(super) fn problem(plan: &Plan, index: usize, problem: StepProblem) -> String
             names.sentinel(sentinel),
             note.name()
         ),
-        StepProblem::MigrationFailed(why) => format!("The migration failed: {}.", why.in_words()),
+        StepProblem::MigrationFailed(why) => format!("The migration failed: {}.", why.describe()),
         StepProblem::InProgress => format!(
             "The step had not completed when the run ended (phases.load_until is {}).",
             plan.limits.load_until
@@ -137,8 +139,8 @@ pub(super) fn problem(plan: &Plan, index: usize, problem: StepProblem) -> String
     }
 }
 
-fn never_triggered(plan: &Plan, occasion: Occasion) -> String {
-    let Occasion::When {
+fn never_triggered(plan: &Plan, occasion: StepTiming) -> String {
+    let StepTiming::When {
         trigger,
         not_before,
     } = occasion

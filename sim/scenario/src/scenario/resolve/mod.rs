@@ -22,7 +22,7 @@ use super::error::FieldError;
 use super::format::{Budget, Phases, ScenarioFile, TieBreakSpec};
 use super::live_support::live_obstacles;
 use super::plan::Plan;
-use rebound_engine::{Duration, Limits, TieBreak, Time, Unnamed};
+use rebound_engine::{Duration, Fallback, Limits, TieBreak, Time};
 use rebound_server::valkey::Behaviour;
 use serde_json::Value;
 use std::sync::Arc;
@@ -111,7 +111,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         faults,
         limits,
         choices: scenario.choices.clone().map(Arc::new),
-        unnamed: Unnamed::Calm,
+        unnamed: Fallback::Calm,
         tie_break: match scenario.tie_break {
             TieBreakSpec::Fifo => TieBreak::Fifo,
             TieBreakSpec::Seeded => TieBreak::Seeded,

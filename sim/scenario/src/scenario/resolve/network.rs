@@ -5,7 +5,7 @@ use super::{FieldError, Result, check};
 use crate::scenario::format::{NetworkSection, Tcp};
 use crate::scenario::plan::{NetworkPlan, PathPlan, Selector};
 use crate::scenario::string_or_object::{Latency, Shape};
-use rebound_engine::{Distribution, Duration, Odds};
+use rebound_engine::{Distribution, Duration, Probability};
 use rebound_net::{PathProfile, TcpTimers};
 
 const MAX_PATHS: usize = 1_000;
@@ -90,9 +90,9 @@ fn profile(
     Ok(profiles.len() - 1)
 }
 
-fn odds(path: &str, ppm: u32) -> Result<Odds> {
+fn odds(path: &str, ppm: u32) -> Result<Probability> {
     check::loss_ppm(path, ppm)?;
-    Ok(Odds::per_million(ppm))
+    Ok(Probability::per_million(ppm))
 }
 
 pub(super) fn distribution(path: &str, latency: &Latency) -> Result<Distribution> {

@@ -8,7 +8,7 @@ use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
 use crate::scenario::plan::{Action, Trigger};
 use crate::scenario::real::{Condition, RealPlan, ServerSetting};
 use rebound_engine::Duration;
-use rebound_server::sentinel::Party;
+use rebound_server::sentinel::InstanceId;
 
 /// The settings that a scenario may not pass to a server, with the reason. A `*` at either end of
 /// a name stands for any text.
@@ -187,10 +187,10 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealPlan> {
     Ok(plan)
 }
 
-fn process(path: String, name: &str, names: &NameTable<'_>) -> Result<Party> {
+fn process(path: String, name: &str, names: &NameTable<'_>) -> Result<InstanceId> {
     match names.sentinel(name) {
-        Some(sentinel) => Ok(Party::Sentinel(sentinel)),
-        None => names.node(path, name).map(Party::Node),
+        Some(sentinel) => Ok(InstanceId::Sentinel(sentinel)),
+        None => names.node(path, name).map(InstanceId::Node),
     }
 }
 

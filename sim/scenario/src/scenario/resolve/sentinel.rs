@@ -6,7 +6,7 @@ use crate::scenario::format::{SentinelSection, TriggerSpec};
 use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
 use crate::scenario::string_or_object::{Latency, Shape};
 use rebound_engine::Duration;
-use rebound_server::sentinel::{Note, SentinelCommand, SentinelConfig, Way};
+use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelConfig, SentinelEvent};
 use rebound_server::text::no_such;
 use rebound_server::valkey::NodeId;
 use rebound_server::valkey::codec::MONITORED;
@@ -93,11 +93,11 @@ pub(super) fn command(path: &str, text: &str, sentinels: &SentinelPlan) -> Resul
             Ok(SentinelCommand::Reset)
         }
         ["SENTINEL", "FAILOVER", name] if name == monitored => {
-            Ok(SentinelCommand::Failover(Way::Classic))
+            Ok(SentinelCommand::Failover(FailoverMode::Classic))
         }
         ["SENTINEL", "FAILOVER", name, "COORDINATED"] if name == monitored => {
             check_coordinated(path, sentinels)?;
-            Ok(SentinelCommand::Failover(Way::Coordinated))
+            Ok(SentinelCommand::Failover(FailoverMode::Coordinated))
         }
         ["SENTINEL", "FAILOVER", _, other] if other != "COORDINATED" => refuse(no_such(
             "SENTINEL FAILOVER option",
@@ -155,8 +155,8 @@ pub(super) fn says(
         }
         one => one,
     };
-    let known: Vec<&str> = Note::events().map(Note::name).collect();
-    match Note::events().find(|note| note.name() == event) {
+    let known: Vec<&str> = SentinelEvent::events().map(SentinelEvent::name).collect();
+    match SentinelEvent::events().find(|note| note.name() == event) {
         Some(note) => Ok(Trigger::Says(sentinel, note)),
         None => Err(FieldError::new(
             format!("{path}.says"),

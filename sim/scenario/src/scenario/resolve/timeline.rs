@@ -14,9 +14,9 @@ use crate::scenario::plan::{
     StepTiming, TimelineItem, Trigger, TriggerMessage,
 };
 use crate::scenario::string_or_object::Ends;
-use rebound_engine::{Duration, Limits, Odds, Time};
+use rebound_engine::{Duration, Limits, Probability, Time};
 use rebound_net::Direction;
-use rebound_server::sentinel::{SentinelCommand, SentinelId, Way};
+use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_server::valkey::codec;
 use rebound_server::valkey::{AddressBook, Command, FailoverState};
 
@@ -207,7 +207,7 @@ fn fault(path: &str, may: &RandomFault, context: &mut Context<'_>) -> Result<Fau
         return Err(FieldError::new(at_lasts, message));
     }
     Ok(FaultSpec {
-        odds: Odds::per_million(chance),
+        odds: Probability::per_million(chance),
         between: (Time::ZERO + first, Time::ZERO + last),
         lasts,
         action,
@@ -303,7 +303,7 @@ fn action(
             let Some(sentinel) = context.sentinel else {
                 return Err(no_sentinel(at("sentinel")));
             };
-            if *failover == Way::Coordinated {
+            if *failover == FailoverMode::Coordinated {
                 sentinel::check_coordinated(&at("sentinel.failover"), sentinel)?;
             }
             let commands = SentinelCommand::Failover(*failover);
@@ -346,7 +346,7 @@ fn action(
         } => {
             let paths = paths(&at("loss"), from, to, *both_ways, names)?;
             check::loss_ppm(at("loss.loss_ppm"), *loss_ppm)?;
-            let odds = Odds::per_million(*loss_ppm);
+            let odds = Probability::per_million(*loss_ppm);
             Action::Paths(
                 paths,
                 PathFault::Loss(odds),

@@ -88,7 +88,7 @@ fn an_override_keeps_the_other_fields_of_the_preset() {
     expected.dial_backoff.high = Duration::secs(2);
     let cluster = expected.cluster.as_mut().expect("a cluster's");
     assert!(cluster.every.is_some());
-    cluster.on_trouble = rebound_client::Refresh::AtOnce;
+    cluster.on_trouble = rebound_client::RefreshPolicy::AtOnce;
     cluster.every = None;
     let mut document = base();
     set(&mut document, "/clients/0/policy", changes.clone());

@@ -3,7 +3,7 @@
 use super::primary_link::ReplState;
 use super::{Server, Turn};
 use crate::valkey::{Addr, InfoFields, LinkState, NodeSet, ReplicationStatus, Reply};
-use rebound_engine::Calm;
+use rebound_engine::DefaultChoice;
 
 /// `run_id`. Real ones are 40 random hex digits. Here the upper half is random and the lower half
 /// counts the node's processes. Nothing reads a cluster node's, so those draw no random number.
@@ -46,7 +46,7 @@ impl Server {
     /// Generates the `run_id` of a new process.
     pub(super) fn new_run_id(&mut self, turn: &mut Turn<'_>) {
         if self.cluster.is_none() {
-            let own = Calm::Always(u64::from(self.node.0));
+            let own = DefaultChoice::Always(u64::from(self.node.0));
             let random = turn.chance.below("run-id", 1 << 16, own) as u32;
             self.run_id = RunId(random << 16 | self.run_id.0.wrapping_add(1) & 0xffff);
         }

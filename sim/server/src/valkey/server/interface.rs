@@ -6,8 +6,8 @@ use crate::valkey::{
     Addr, AddressBook, Behaviour, BusMessage, Config, Defect, ElementLog, InfoFieldsLog, Message,
     NodeId, Request, ServerEvent, Topologies,
 };
-use rebound_engine::{Calm, Time};
-use rebound_net::{Closing, ConnectFailure};
+use rebound_engine::{DefaultChoice, Time};
+use rebound_net::{CloseReason, ConnectFailure};
 
 /// The server's index of an accepted connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -29,7 +29,7 @@ pub enum Input {
     /// A request on an accepted connection.
     Request(ConnSlot, Request),
     /// An accepted connection closed.
-    Closed(ConnSlot, Closing),
+    Closed(ConnSlot, CloseReason),
     /// An outgoing connection was established.
     LinkConnected(LinkNo),
     /// An outgoing connection could not be established.
@@ -74,7 +74,7 @@ pub enum Effect {
 pub trait RandomSource {
     /// Returns a number in `0..n`. `topic` names the choice in schedules, and `calm` selects its
     /// default value.
-    fn below(&mut self, topic: &'static str, n: u64, calm: Calm) -> u64;
+    fn below(&mut self, topic: &'static str, n: u64, calm: DefaultChoice) -> u64;
 }
 
 /// The environment in which a server runs one turn of its event loop.

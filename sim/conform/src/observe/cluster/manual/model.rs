@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, ClusterEvent, ClusterFailover, CommandKind, HashSlot, NodeId,
-    Note as NodeNote, RedirectKind, Reply, Role,
+    RedirectKind, Reply, Role, ServerEvent as NodeNote,
 };
 use rebound_sim::{Runner, scenario};
 

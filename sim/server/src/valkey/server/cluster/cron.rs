@@ -5,7 +5,7 @@ use super::node::Health;
 use super::ping::Audience;
 use super::{BusDirection, Cluster, Todo};
 use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, NodeId, Turn};
-use rebound_engine::{Calm, Duration};
+use rebound_engine::{DefaultChoice, Duration};
 
 /// The sample size for the once-a-second random PING.
 const RANDOM_NODES: usize = 5;
@@ -61,7 +61,11 @@ impl Cluster {
         let mut oldest: Option<NodeId> = None;
         let count = self.count();
         for _ in 0..RANDOM_NODES {
-            let peer = self.nth_node(turn.chance.below("ping", count as u64, Calm::InTurn), count);
+            let peer = self.nth_node(
+                turn.chance
+                    .below("ping", count as u64, DefaultChoice::InTurn),
+                count,
+            );
             if peer == self.me
                 || !self.knows(peer)
                 || !self.has_link(peer)

@@ -5,7 +5,7 @@ use super::node::Health;
 use super::packet::{Gossip, Packet, PacketBody};
 use super::{BusDirection, Cluster};
 use crate::valkey::{BusKind, ClusterHealth, GossipChoice, NodeId, Turn};
-use rebound_engine::{Calm, Time};
+use rebound_engine::{DefaultChoice, Time};
 
 /// The recipients of `clusterBroadcastPong`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -108,7 +108,9 @@ impl Cluster {
     /// Picks consecutive nodes. It scans two extra, in case the sender and receiver are among them.
     fn gossip_in_a_row(&self, peer: NodeId, wanted: u32, turn: &mut Turn<'_>) {
         let count = self.count();
-        let first = turn.chance.below("gossip", count as u64, Calm::InTurn);
+        let first = turn
+            .chance
+            .below("gossip", count as u64, DefaultChoice::InTurn);
         let row = first..first + u64::from(wanted) + 2;
         let row = row.map(|at| self.nth_node(at % count as u64, count));
         let row = row.take(count);
@@ -129,7 +131,8 @@ impl Cluster {
         while fresh > 0 && chosen < wanted && left > 0 {
             left -= 1;
             let id = self.nth_node(
-                turn.chance.below("gossip", count as u64, Calm::InTurn),
+                turn.chance
+                    .below("gossip", count as u64, DefaultChoice::InTurn),
                 count,
             );
             if !self.should_gossip_about(id, peer) {

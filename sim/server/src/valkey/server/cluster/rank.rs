@@ -3,7 +3,7 @@
 
 use super::Cluster;
 use crate::valkey::{ClusterRules, Defect, ElectionDelay, NodeId, RandomSource, Turn};
-use rebound_engine::{Calm, Duration};
+use rebound_engine::{DefaultChoice, Duration};
 
 /// The number of candidates that go before a replica.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -62,7 +62,7 @@ impl DelayTerms {
         match self.unit {
             0 => Duration::ZERO,
             unit => {
-                let default = Calm::Always(unit * u64::from(me.0) / 16);
+                let default = DefaultChoice::Always(unit * u64::from(me.0) / 16);
                 Duration::millis(chance.below("election-wait", unit, default))
             }
         }

@@ -11,7 +11,7 @@ use super::slot_table::SlotTable;
 use super::{Cluster, ServerView, Todo};
 use crate::valkey::server::boot::INITIAL_OFFSET;
 use crate::valkey::{ClusterHealth, HashSlot, NodeId, SlotRange, StartMode, Turn};
-use rebound_engine::{Calm, Duration};
+use rebound_engine::{DefaultChoice, Duration};
 
 /// The initial state of a cluster, as if `valkey-cli --cluster create` had just formed it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -236,13 +236,13 @@ impl Cluster {
     /// Randomises the age of each peer's last PONG, for a cluster that was running before time
     /// zero. A node pings one peer each second, and any that is silent for half the node timeout.
     fn randomize_ping_ages(&mut self, turn: &mut Turn<'_>) {
-        self.iteration = turn.chance.below("cron", 10, Calm::Always(0));
+        self.iteration = turn.chance.below("cron", 10, DefaultChoice::Always(0));
         let half = turn.config.cluster_node_timeout.0 / 2;
         let round = Duration::secs(self.nodes.len() as u64 - 1).0;
         for peer in self.others() {
-            let ago = turn
-                .chance
-                .below("silence", half.min(round).max(1), Calm::Always(0));
+            let ago =
+                turn.chance
+                    .below("silence", half.min(round).max(1), DefaultChoice::Always(0));
             self.node_mut(peer).silent_before = Duration(ago);
         }
     }

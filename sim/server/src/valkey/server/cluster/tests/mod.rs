@@ -4,7 +4,7 @@ use super::node::{BusLinkState, Health};
 use super::packet::{Gossip, Packet, PacketBody};
 use super::*;
 use crate::valkey::{Behaviour, BusKind, Config, Payloads, RandomSource};
-use rebound_engine::{Calm, Chooser, StreamId};
+use rebound_engine::{Chooser, DefaultChoice, StreamId};
 
 mod votes;
 
@@ -26,7 +26,7 @@ impl TestRandom {
 }
 
 impl RandomSource for TestRandom {
-    fn below(&mut self, topic: &'static str, n: u64, calm: Calm) -> u64 {
+    fn below(&mut self, topic: &'static str, n: u64, calm: DefaultChoice) -> u64 {
         self.0.one_of(self.1, topic, n, calm)
     }
 }
