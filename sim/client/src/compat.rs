@@ -6,6 +6,7 @@ use rebound_server::valkey::NodeId;
 pub mod root {
     pub use crate::ApplicationAction as Application;
     pub use crate::ClientEvent as Note;
+    pub use crate::DiscoveryMethod as SentinelQuestion;
     pub use crate::EpochPolicy as Epochs;
     pub use crate::ParameterOrigin as Origin;
     pub use crate::PendingCommand as Pending;
@@ -20,7 +21,6 @@ pub mod root {
     pub use crate::RefreshTarget as AskWhom;
     pub use crate::RefreshTrigger as Trouble;
     pub use crate::SelfRedirectAction as OwnAddress;
-    pub use crate::SentinelQuery as SentinelQuestion;
     pub use crate::WaitReason as Waits;
 }
 

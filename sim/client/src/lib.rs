@@ -24,10 +24,10 @@ pub use interface::{ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 pub use machine::PrefetchDepth;
 pub use machine::{Client, PendingCommand, WaitReason};
 pub use policy::{
-    ApplicationAction, Backoff, ClusterPolicy, DisconnectAction, EpochPolicy, ErrorAction,
-    PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction, RedirectConnection,
-    RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction, SendTo,
-    SentinelOrder, SentinelPolicy, SentinelQuery, TimeoutAction,
+    ApplicationAction, Backoff, ClusterPolicy, DisconnectAction, DiscoveryMethod, EpochPolicy,
+    ErrorAction, PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction,
+    RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger,
+    SelfRedirectAction, SendTo, SentinelOrder, SentinelPolicy, TimeoutAction,
 };
 pub use presets::{PRESETS, ParameterOrigin, Preset, PresetParameter, policy, preset};
 pub use spec::{ClientSpec, check_in_cluster};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
+use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::client::ClientId;
 use rebound_sim::trace::{Event, Record};
 use rebound_view::{RunState, render_line};
@@ -120,14 +120,14 @@ impl UntimedScenario {
             .first()
             .map(|item| item.what)
         {
-            Some(Payload::Message(message)) => NetNote::Delivered {
+            Some(Payload::Message(message)) => TcpEvent::Delivered {
                 conn,
                 from,
                 to,
                 sent_at: now,
                 message,
             },
-            Some(Payload::End(how)) => NetNote::Closed {
+            Some(Payload::End(how)) => TcpEvent::Closed {
                 conn,
                 from,
                 to,

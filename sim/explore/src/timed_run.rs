@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use rebound_batch::panics::catch_panic;
 use rebound_engine::{ChoiceName, ChoiceValue, Duration, Schedule, Time};
-use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
+use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::Runner;
 use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::scenario::parse;
@@ -84,7 +84,7 @@ impl Sink for SendLog {
     }
 
     fn record(&mut self, record: &Record) {
-        if let Event::Net(NetNote::Dialled { conn, from, to }) = record.event {
+        if let Event::Net(TcpEvent::Dialled { conn, from, to }) = record.event {
             self.dialled.push((from, to, conn));
         }
     }

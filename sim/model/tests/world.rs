@@ -5,9 +5,7 @@ use std::sync::Arc;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Event, NoTrace, Record};
-use rebound_sim::valkey::{
-    Behaviour, ClusterEvent, LinkState, NodeId, Role, ServerEvent as NodeNote,
-};
+use rebound_sim::valkey::{Behaviour, ClusterEvent, LinkState, NodeId, Role, ServerEvent};
 use rebound_sim::{Runner, scenario};
 
 /// A run of two nodes with these further fields, as `8.0.1` or whatever is named.
@@ -29,7 +27,7 @@ fn run(fields: &str) -> (RunReport, Vec<Record>) {
 const FEW: &str = r#""clients": [{"name": "app", "count": 4, "policy": "warm"}]"#;
 
 fn boots(trace: &[Record], node: u16) -> usize {
-    let boot = |record: &&Record| matches!(record.event, Event::Node(NodeId(n), NodeNote::Role { role: Role::Primary, .. }) if n == node);
+    let boot = |record: &&Record| matches!(record.event, Event::Node(NodeId(n), ServerEvent::Role { role: Role::Primary, .. }) if n == node);
     trace.iter().filter(boot).count()
 }
 
@@ -52,8 +50,12 @@ fn a_machine_that_is_down_twice_over_comes_up_when_both_are_over() {
             {{"at": "1500ms", "do": {{"host_down": {{"node": "old", "lasts": "1500ms"}}}}}}]"#
     ));
     assert_eq!(boots(&trace, 0), 2);
-    let boot =
-        |record: &&Record| matches!(record.event, Event::Node(NodeId(0), NodeNote::Role { .. }));
+    let boot = |record: &&Record| {
+        matches!(
+            record.event,
+            Event::Node(NodeId(0), ServerEvent::Role { .. })
+        )
+    };
     let last = trace.iter().rfind(boot).expect("a boot").at;
     assert!(last.nanos() >= 3_000_000_000, "{last}");
 }
@@ -108,7 +110,7 @@ fn the_initial_ping_times_are_random() {
         runner.run(seed, &mut trace);
         let suspects = |record: &&Record| {
             let what = ClusterEvent::PossiblyFailing { peer: NodeId(0) };
-            record.event == Event::Node(NodeId(1), NodeNote::Cluster(what))
+            record.event == Event::Node(NodeId(1), ServerEvent::Cluster(what))
         };
         let suspects = trace.iter().find(suspects).expect("it is silent");
         suspects.at.nanos() / 1_000_000 - 1_000
@@ -137,7 +139,7 @@ fn an_idle_failover_takes_milliseconds_from_the_beginning_on() {
             let changes = trace.iter().filter(|record| {
                 matches!(
                     record.event,
-                    Event::Node(NodeId(0), NodeNote::Failover { .. })
+                    Event::Node(NodeId(0), ServerEvent::Failover { .. })
                 )
             });
             let times: Vec<u64> = changes.map(|record| record.at.nanos()).collect();
@@ -171,7 +173,7 @@ fn a_fault_of_a_dead_process_leaves_the_next_one_alone() {
                     record.event,
                     Event::Node(
                         NodeId(1),
-                        NodeNote::Role {
+                        ServerEvent::Role {
                             role: Role::Primary,
                             ..
                         }
@@ -206,7 +208,7 @@ fn a_time_out_in_whole_seconds_may_end_early() {
                     record.event,
                     Event::Node(
                         NodeId(1),
-                        NodeNote::Role {
+                        ServerEvent::Role {
                             link: LinkState::Down,
                             ..
                         }
@@ -353,7 +355,7 @@ fn independent_primaries_do_not_share_a_history() {
     let mut trace = Vec::new();
     Runner::new(plan, Behaviour::named("8.0.1").expect("known")).run(1, &mut trace);
     let synchronized = trace.iter().any(|record| {
-        matches!(record.event, Event::Node(NodeId(1), NodeNote::Role { link, .. })
+        matches!(record.event, Event::Node(NodeId(1), ServerEvent::Role { link, .. })
             if link == LinkState::Sync)
     });
     assert!(synchronized, "a full resynchronization, not a partial one");
@@ -377,7 +379,7 @@ fn a_replica_of_one_that_is_behind_goes_back() {
     Runner::new(Arc::new(plan), behaviour).run(1, &mut trace);
     let mut offsets = Vec::new();
     for record in &trace {
-        if let Event::Node(NodeId(2), NodeNote::Role { offset, .. }) = record.event {
+        if let Event::Node(NodeId(2), ServerEvent::Role { offset, .. }) = record.event {
             offsets.push(offset);
         }
     }
@@ -411,7 +413,7 @@ fn a_cluster_replaces_a_primary_that_crashes_and_takes_it_back_as_a_replica() {
         run_cluster(r#"[{"at": "3s", "do": {"crash": {"node": "a", "restart_after": "8s"}}}]"#);
     let roles = |node: u16| -> Vec<_> {
         let role = |record: &Record| {
-            if let Event::Node(n, NodeNote::Role { role, .. }) = record.event
+            if let Event::Node(n, ServerEvent::Role { role, .. }) = record.event
                 && n == NodeId(node)
             {
                 return Some((record.at, role));
@@ -441,7 +443,7 @@ fn a_fault_of_the_bus_alone_fails_over_a_primary_that_serves_its_clients() {
             record.event,
             Event::Node(
                 NodeId(3),
-                NodeNote::Role {
+                ServerEvent::Role {
                     role: Role::Primary,
                     ..
                 }
@@ -462,7 +464,8 @@ fn an_empty_stream_begins_with_a_ping_in_9_1() {
     let offset = |behaviour| {
         let (_, trace) = run_as(behaviour, timeline);
         trace.iter().find_map(|record| {
-            let Event::Node(NodeId(1), NodeNote::Role { role, offset, .. }) = record.event else {
+            let Event::Node(NodeId(1), ServerEvent::Role { role, offset, .. }) = record.event
+            else {
                 return None;
             };
             (role == Role::Primary).then_some(offset)

@@ -1,6 +1,6 @@
 //! The send path: coalescing of writes into segments, and the draws for each segment.
 
-use crate::connection::{Content, Placement, SegmentTiming, TcpState};
+use crate::connection::{Content, NagleDecision, SegmentTiming, TcpState};
 use crate::network::Network;
 use crate::types::{ConnId, NetEvent, Side};
 use rebound_engine::{Scheduler, Time};
@@ -72,8 +72,8 @@ impl<M: Copy> Network<M> {
         }
         let at = at.max(sched.now()).max(pipe.last_sent_at);
         let mut placement = match pipe.back(&self.items) {
-            Some(last) if last.timing.sent_at == at => Placement::With(last.timing),
-            Some(_) | None => Placement::At(at),
+            Some(last) if last.timing.sent_at == at => NagleDecision::With(last.timing),
+            Some(_) | None => NagleDecision::At(at),
         };
         if let (Some(nagle), Side::Initiator) = (&mut connection.nagle, side) {
             placement = match content {
@@ -84,8 +84,8 @@ impl<M: Copy> Network<M> {
             };
         }
         let (timing, joined) = match placement {
-            Placement::With(timing) => (timing, true),
-            Placement::At(first_at) => {
+            NagleDecision::With(timing) => (timing, true),
+            NagleDecision::At(first_at) => {
                 let path = (connection.path, id);
                 let drawn = self
                     .paths

@@ -10,7 +10,7 @@ use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::scenario::{Plan, escape, replay_command};
 use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::trace::{Event, FaultKind, NoTrace, Record};
-use rebound_sim::valkey::{Behaviour, ClusterEvent, ServerEvent as NodeNote};
+use rebound_sim::valkey::{Behaviour, ClusterEvent, ServerEvent};
 use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
 use super::json_path;
@@ -272,11 +272,11 @@ fn is_state_change(event: &Event) -> bool {
         Event::Fault { .. }
             | Event::Node(
                 _,
-                NodeNote::Role { .. }
-                    | NodeNote::Failover { .. }
-                    | NodeNote::Operator { .. }
-                    | NodeNote::Process(_)
-                    | NodeNote::Cluster(
+                ServerEvent::Role { .. }
+                    | ServerEvent::Failover { .. }
+                    | ServerEvent::Operator { .. }
+                    | ServerEvent::Process(_)
+                    | ServerEvent::Cluster(
                         ClusterEvent::CannotFailOver { .. }
                             | ClusterEvent::ElectionWon { .. }
                             | ClusterEvent::ManualFailoverStarted { .. }

@@ -1,13 +1,13 @@
 //! Markdown fragments that are safe for arbitrary text.
 
-use rebound_sim::scenario::{escape, truncate};
+use rebound_sim::scenario::{self, truncate};
 
 const MAX_CELL_CHARS: usize = 500;
 
 /// Escapes `text` to one line without markup, which is also safe in a table cell.
 pub fn escape(text: &str) -> String {
     let mut escaped = String::new();
-    for char in truncate(&escape(text), MAX_CELL_CHARS).chars() {
+    for char in truncate(&scenario::escape(text), MAX_CELL_CHARS).chars() {
         match char {
             // Entities also work where a backslash does not: before a letter, and inside HTML.
             '<' => escaped.push_str("&lt;"),
@@ -29,7 +29,7 @@ pub fn escape(text: &str) -> String {
 
 /// Returns a code block whose fence is longer than any run of backticks in `lines`.
 pub fn code_block(lines: &[String]) -> String {
-    let lines: Vec<_> = lines.iter().map(|line| escape(line)).collect();
+    let lines: Vec<_> = lines.iter().map(|line| scenario::escape(line)).collect();
     let text = lines.join("\n");
     let mut fence = "```".to_owned();
     while text.contains(&fence) {

@@ -6,10 +6,10 @@ mod svg;
 mod text;
 
 use rebound_net::HostId;
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
+use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::valkey::{GateVerdict, ServerEvent as NodeNote};
+use rebound_sim::valkey::{GateVerdict, ServerEvent};
 use rebound_view::StoryFilter;
 use rebound_view::diagram::{Diagram, DiagramBuilder};
 
@@ -129,12 +129,12 @@ impl AffectedClient {
 
 impl Sink for AffectedClient {
     fn record(&mut self, record: &Record) {
-        if let Event::Client(client, ClientNote::Hop { .. }) = record.event {
+        if let Event::Client(client, ClientEvent::Hop { .. }) = record.event {
             self.redirected.get_or_insert(client);
         }
         if let Event::Node(
             _,
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer,
                 verdict: GateVerdict::Postponed(_),
                 ..

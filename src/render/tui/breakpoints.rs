@@ -1,11 +1,11 @@
 //! Breakpoints: parsing, and the search for the next record that hits one.
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
+use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Names, no_such};
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Gate, GateVerdict, NodeId, ServerEvent as NodeNote};
+use rebound_sim::valkey::{Gate, GateVerdict, NodeId, ServerEvent};
 
 use super::cursor::{CursorPosition, SeekDirection};
 use super::recording::Recording;
@@ -118,7 +118,7 @@ impl Breakpoint {
         let of = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
         match (self, record.event) {
             (Breakpoint::Client(client), _) => recording.concerns(record, client),
-            (Breakpoint::Gate(wanted), Event::Node(_, NodeNote::Gate { verdict, .. })) => {
+            (Breakpoint::Gate(wanted), Event::Node(_, ServerEvent::Gate { verdict, .. })) => {
                 match verdict {
                     GateVerdict::Passed => false,
                     GateVerdict::Redirected(gate, _)
@@ -126,17 +126,17 @@ impl Breakpoint {
                     | GateVerdict::Rejected(gate, _) => gate == wanted,
                 }
             }
-            (Breakpoint::Role(wanted), Event::Node(node, NodeNote::Role { .. })) => {
+            (Breakpoint::Role(wanted), Event::Node(node, ServerEvent::Role { .. })) => {
                 of(wanted, node) && recording.changes_role_at(index)
             }
-            (Breakpoint::Failover(wanted), Event::Node(node, NodeNote::Failover { .. })) => {
+            (Breakpoint::Failover(wanted), Event::Node(node, ServerEvent::Failover { .. })) => {
                 of(wanted, node)
             }
             (Breakpoint::Finding(wanted), _) => recording.findings_at(index).any(|finding| {
                 let check = finding.check;
                 wanted.is_none_or(|wanted| wanted == check)
             }),
-            (Breakpoint::Bounce, Event::Client(_, ClientNote::Hop { bounce, .. })) => bounce,
+            (Breakpoint::Bounce, Event::Client(_, ClientEvent::Hop { bounce, .. })) => bounce,
             (Breakpoint::Fault, Event::Fault { .. }) => true,
             (Breakpoint::Time(time), _) => index == recording.at_time(time),
             (

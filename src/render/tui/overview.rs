@@ -4,7 +4,7 @@
 
 use ratatui::text::Line;
 use rebound_engine::{Duration, Time};
-use rebound_sim::client::ClientEvent as ClientNote;
+use rebound_sim::client::ClientEvent;
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{FailoverState, NodeId};
 use rebound_view::{ChangedHost, RunState};
@@ -64,7 +64,7 @@ pub struct Overview {
 impl Overview {
     /// Collects a record that `now` has just observed.
     pub fn note(&mut self, record: &Record, now: &RunState) {
-        if let Event::Client(_, ClientNote::Hop { bounce, .. }) = record.event {
+        if let Event::Client(_, ClientEvent::Hop { bounce, .. }) = record.event {
             if bounce {
                 self.bounces.push(record.at)
             } else {

@@ -4,12 +4,12 @@
 //! as a step forward.
 
 use rebound_engine::Time;
-use rebound_net::TcpEvent as NetNote;
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
+use rebound_net::TcpEvent;
+use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::{Finding, RunReport};
 use rebound_sim::scenario::Names;
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::valkey::{Role, ServerEvent as NodeNote};
+use rebound_sim::valkey::{Role, ServerEvent};
 use rebound_view::{RunState, Story, StoryFilter, StoryLine};
 
 use super::cursor::{CursorPosition, SeekDirection};
@@ -176,7 +176,7 @@ impl<'a> Recording<'a> {
     /// Returns the position of the first action of the operator or a Sentinel.
     pub fn first_action(&self) -> Option<CursorPosition> {
         let acts = |record: &Record| match record.event {
-            Event::Node(_, NodeNote::Operator { .. }) => true,
+            Event::Node(_, ServerEvent::Operator { .. }) => true,
             Event::Sentinel { what, .. } => !what.is_process_event(),
             Event::Node(..) | Event::Net(_) | Event::Client(..) | Event::Fault { .. } => false,
         };
@@ -322,15 +322,15 @@ impl<'a> Recording<'a> {
         let host = self.names.client_host(client);
         match record.event {
             Event::Net(
-                NetNote::Dialled { from, to, .. }
-                | NetNote::Connected { from, to, .. }
-                | NetNote::ConnectFailed { from, to, .. }
-                | NetNote::Closed { from, to, .. },
+                TcpEvent::Dialled { from, to, .. }
+                | TcpEvent::Connected { from, to, .. }
+                | TcpEvent::ConnectFailed { from, to, .. }
+                | TcpEvent::Closed { from, to, .. },
             )
             | Event::Fault { from, to, .. } => from == host || to == host,
-            Event::Node(_, NodeNote::Gate { peer, .. }) => peer == host,
+            Event::Node(_, ServerEvent::Gate { peer, .. }) => peer == host,
             Event::Client(whose, _) => whose == client,
-            Event::Net(NetNote::Delivered { .. }) | Event::Node(..) | Event::Sentinel { .. } => {
+            Event::Net(TcpEvent::Delivered { .. }) | Event::Node(..) | Event::Sentinel { .. } => {
                 false
             }
         }
@@ -392,7 +392,7 @@ impl<'a> Recording<'a> {
             let record = &self.records()[*position];
             // A client may also dial at the instant of a hop, but the hop is the informative
             // record.
-            let hops = matches!(record.event, Event::Client(_, ClientNote::Hop { .. }));
+            let hops = matches!(record.event, Event::Client(_, ClientEvent::Hop { .. }));
             (hops || finding.chain.is_empty())
                 && client.is_some_and(|client| self.concerns(record, client))
         };
@@ -454,7 +454,7 @@ impl Sink for RecordStore {
         } else {
             self.before += 1;
         }
-        if let Event::Node(node, NodeNote::Role { role, .. }) = record.event
+        if let Event::Node(node, ServerEvent::Role { role, .. }) = record.event
             && kept
             && self.now.node(node).is.role != role
         {

@@ -5,13 +5,13 @@ use super::load::LoadTally;
 use super::postponed::Postponed;
 use super::series::SeriesTally;
 use rebound_engine::{Duration, Time};
-use rebound_net::{HostId, TcpEvent as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::check::StaleReadDetector;
-use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
+use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::results::{CheckId, GroupTally, Resyncs, RunReport, ServiceKind, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
-use rebound_sim::valkey::{GateVerdict, NodeId, ServerEvent as NodeNote};
+use rebound_sim::valkey::{GateVerdict, NodeId, ServerEvent};
 use rebound_sim::world::Runner;
 use std::sync::Arc;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
@@ -249,15 +249,15 @@ impl Sink for MetricsSink {
     fn record(&mut self, record: &Record) {
         let now = record.at;
         match record.event {
-            Event::Client(_, ClientNote::Issued { .. } | ClientNote::Element { .. }) => {
+            Event::Client(_, ClientEvent::Issued { .. } | ClientEvent::Element { .. }) => {
                 self.history(record)
             }
-            Event::Client(_, ClientNote::Hop { .. }) => self.series.redirect(now),
-            Event::Client(_, ClientNote::Ended { outcome, .. }) => {
+            Event::Client(_, ClientEvent::Hop { .. }) => self.series.redirect(now),
+            Event::Client(_, ClientEvent::Ended { outcome, .. }) => {
                 self.series.ended(now, outcome == CommandOutcome::Served);
                 self.history(record);
             }
-            Event::Node(node, NodeNote::Gate { peer, verdict, .. })
+            Event::Node(node, ServerEvent::Gate { peer, verdict, .. })
                 if self.plan.client_at(peer).is_some() =>
             {
                 if matches!(verdict, GateVerdict::Postponed(_)) {
@@ -265,11 +265,11 @@ impl Sink for MetricsSink {
                 }
                 self.load.request(node, now);
             }
-            Event::Node(node, NodeNote::Released { .. }) => {
+            Event::Node(node, ServerEvent::Released { .. }) => {
                 self.postponed.released(node, now, &mut self.series);
                 self.load.released(now);
             }
-            Event::Net(NetNote::Closed { from, to, .. }) => {
+            Event::Net(TcpEvent::Closed { from, to, .. }) => {
                 if let Some(node) = self.node(to) {
                     self.postponed.peer_gone(node, from, now, &mut self.series);
                 }
@@ -284,32 +284,32 @@ impl Sink for MetricsSink {
                     self.hand_overs.end_at_node(node, now);
                 }
             }
-            Event::Node(node, NodeNote::Failover { state, .. }) => {
+            Event::Node(node, ServerEvent::Failover { state, .. }) => {
                 self.hand_overs.state(node, state, now);
             }
             Event::Fault { .. }
             | Event::Node(
                 _,
-                NodeNote::Gate { .. }
-                | NodeNote::Role { .. }
-                | NodeNote::Operator { .. }
-                | NodeNote::Cluster(_)
-                | NodeNote::Process(_)
-                | NodeNote::Repeated { .. }
-                | NodeNote::Published { .. }
-                | NodeNote::Resync { .. },
+                ServerEvent::Gate { .. }
+                | ServerEvent::Role { .. }
+                | ServerEvent::Operator { .. }
+                | ServerEvent::Cluster(_)
+                | ServerEvent::Process(_)
+                | ServerEvent::Repeated { .. }
+                | ServerEvent::Published { .. }
+                | ServerEvent::Resync { .. },
             )
             | Event::Client(
                 _,
-                ClientNote::Ignored { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
+                ClientEvent::Ignored { .. }
+                | ClientEvent::Heard { .. }
+                | ClientEvent::SubscriptionLost { .. },
             )
             | Event::Net(
-                NetNote::ConnectFailed { .. }
-                | NetNote::Dialled { .. }
-                | NetNote::Connected { .. }
-                | NetNote::Delivered { .. },
+                TcpEvent::ConnectFailed { .. }
+                | TcpEvent::Dialled { .. }
+                | TcpEvent::Connected { .. }
+                | TcpEvent::Delivered { .. },
             )
             | Event::Sentinel { .. } => {}
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rebound_sim::client::ClientEvent as ClientNote;
+use rebound_sim::client::ClientEvent;
 use rebound_sim::results::{Buckets, DetailTally, RunBins, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
@@ -46,18 +46,18 @@ impl Sink for DetailSink {
     fn record(&mut self, record: &Record) {
         self.measures.record(record);
         match record.event {
-            Event::Client(_, ClientNote::Hop { .. }) => self.redirects.add(record.at, 1),
-            Event::Client(_, ClientNote::Ended { hops, bounces, .. }) => {
+            Event::Client(_, ClientEvent::Hop { .. }) => self.redirects.add(record.at, 1),
+            Event::Client(_, ClientEvent::Ended { hops, bounces, .. }) => {
                 self.chains.add(u64::from(hops));
                 self.bounces.add(u64::from(bounces));
             }
             Event::Client(
                 _,
-                ClientNote::Issued { .. }
-                | ClientNote::Ignored { .. }
-                | ClientNote::Element { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
+                ClientEvent::Issued { .. }
+                | ClientEvent::Ignored { .. }
+                | ClientEvent::Element { .. }
+                | ClientEvent::Heard { .. }
+                | ClientEvent::SubscriptionLost { .. },
             )
             | Event::Node(..)
             | Event::Net(_)

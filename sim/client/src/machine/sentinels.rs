@@ -4,7 +4,7 @@ use super::discovery::ProbeGoal;
 use super::{Client, InternalRequest};
 use crate::event::CommandOutcome;
 use crate::interface::Context;
-use crate::policy::{Backoff, DisconnectAction, SentinelOrder, SentinelPolicy, SentinelQuery};
+use crate::policy::{Backoff, DisconnectAction, DiscoveryMethod, SentinelOrder, SentinelPolicy};
 use crate::spec::ClientSpec;
 use crate::tables::batches::{BatchState, ParkReason, WakeAction};
 use crate::tables::pool::ConnClass;
@@ -176,8 +176,8 @@ impl Client {
     pub(super) fn probe_query(spec: &ClientSpec, addr: Addr) -> Command {
         match &spec.policy.sentinel {
             Some(policy) if spec.is_sentinel(addr) => Command::Sentinel(match policy.ask {
-                SentinelQuery::Address => SentinelQuery::PrimaryAddress,
-                SentinelQuery::Masters | SentinelQuery::Settled => SentinelQuery::Primaries,
+                DiscoveryMethod::Address => SentinelQuery::PrimaryAddress,
+                DiscoveryMethod::Masters | DiscoveryMethod::Settled => SentinelQuery::Primaries,
             }),
             Some(_) | None => Command::Role,
         }
@@ -201,7 +201,7 @@ impl Client {
         else {
             return self.on_probe_failed(spec, ctx);
         };
-        let refused = down || (failing_over && policy.ask == SentinelQuery::Settled);
+        let refused = down || (failing_over && policy.ask == DiscoveryMethod::Settled);
         // Pointing the probe at the node makes a failure end the round; see `next_probe_target`.
         if !refused || policy.order == SentinelOrder::Same {
             self.probe.addr = AddressBook::of(node);

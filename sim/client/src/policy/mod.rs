@@ -13,7 +13,7 @@ pub use self::cluster::{
     ClusterPolicy, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction,
     SendTo,
 };
-pub use self::sentinel::{SentinelOrder, SentinelPolicy, SentinelQuery};
+pub use self::sentinel::{DiscoveryMethod, SentinelOrder, SentinelPolicy};
 use rebound_engine::{Duration, Time};
 
 /// The behaviour of a client library.

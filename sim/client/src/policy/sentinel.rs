@@ -11,7 +11,7 @@ use rebound_engine::Duration;
 #[schemars(transform = super::all_fields_optional)]
 pub struct SentinelPolicy {
     /// The query that it sends.
-    pub ask: SentinelQuery,
+    pub ask: DiscoveryMethod,
     /// The order in which it queries Sentinels.
     #[serde(default)]
     pub order: SentinelOrder,
@@ -36,7 +36,7 @@ pub struct SentinelPolicy {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "SentinelQuestion")]
-pub enum SentinelQuery {
+pub enum DiscoveryMethod {
     /// `SENTINEL GET-MASTER-ADDR-BY-NAME`
     Address,
     /// `SENTINEL MASTERS`. The address is rejected if the Sentinel considers the node down.

@@ -4,8 +4,8 @@ use super::Preset;
 use super::neutral::no_capa;
 use super::standalone::{FRED_WAIT, fred, ioredis};
 use crate::policy::{
-    Backoff, DisconnectAction, ErrorAction, Policy, QueryConnection, SentinelOrder, SentinelPolicy,
-    SentinelQuery,
+    Backoff, DisconnectAction, DiscoveryMethod, ErrorAction, Policy, QueryConnection,
+    SentinelOrder, SentinelPolicy,
 };
 use rebound_engine::Duration;
 
@@ -52,7 +52,7 @@ pub(super) const REDIS_PY: Preset = Preset {
         dial_attempts: Some(1),
         timeout_resends: Some(0),
         sentinel: Some(SentinelPolicy {
-            ask: SentinelQuery::Masters,
+            ask: DiscoveryMethod::Masters,
             ..QUERY_BEFORE_CONNECT
         }),
         ..no_capa()
@@ -128,7 +128,7 @@ pub(super) const NODE_REDIS: Preset = Preset {
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
             timeout_resends: Some(16),
             sentinel: Some(SentinelPolicy {
-                ask: SentinelQuery::Settled,
+                ask: DiscoveryMethod::Settled,
                 order: SentinelOrder::Same,
                 redial: true,
                 on_switch: Some(Duration::secs(1)),
@@ -309,7 +309,7 @@ pub(super) const REDIS_RS: Preset = Preset {
         dial_attempts: Some(1),
         timeout_resends: Some(0),
         sentinel: Some(SentinelPolicy {
-            ask: SentinelQuery::Masters,
+            ask: DiscoveryMethod::Masters,
             order: SentinelOrder::UntilConfirmed,
             check_role: true,
             ..QUERY_BEFORE_CONNECT
@@ -352,7 +352,7 @@ pub(super) const FRED: Preset = Preset {
 
 /// Queries a Sentinel before each connection, and trusts the answer.
 const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
-    ask: SentinelQuery::Address,
+    ask: DiscoveryMethod::Address,
     order: SentinelOrder::UntilNamed,
     each_connection: true,
     check_role: false,

@@ -8,10 +8,10 @@ use std::rc::Rc;
 
 use rebound_engine::{Chooser, Time};
 use rebound_host::resp::{Decoder, encode};
-use rebound_net::{CloseReason, ConnId, ConnectFailure, HostId, TcpEvent as NetNote};
+use rebound_net::{CloseReason, ConnId, ConnectFailure, HostId, TcpEvent};
 use rebound_sim::client::{
-    Client, ClientEvent as ClientNote, ClientId, ClientSpec, ClientStreams, CommandOutcome,
-    ConnSlot, Context, Effect, Input, WaitReason,
+    Client, ClientEvent, ClientId, ClientSpec, ClientStreams, CommandOutcome, ConnSlot, Context,
+    Effect, Input, WaitReason,
 };
 use rebound_sim::scenario::LIVE_FALLBACK;
 use rebound_sim::scenario::request::request;
@@ -195,11 +195,11 @@ impl LiveClients {
 
     fn trace(&self, id: ClientId, now: Time, event: Event, last: Option<&Resp>) {
         let shared = &mut *self.shared.borrow_mut();
-        if let Event::Client(_, ClientNote::Issued { .. }) = event {
+        if let Event::Client(_, ClientEvent::Issued { .. }) = event {
             shared.open += 1;
         } else if let Event::Client(
             _,
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 outcome, writes, ..
             },
         ) = event
@@ -231,7 +231,7 @@ impl LiveClients {
             shared.connections
         };
         let (conn, from) = (conn_id(number), self.context.plan.client_host(id));
-        let event = Event::Net(NetNote::Dialled {
+        let event = Event::Net(TcpEvent::Dialled {
             conn,
             from,
             to: listener.0,
@@ -421,7 +421,7 @@ async fn connect(
         let why = ConnectFailure::Refused;
         context.record(
             context.now(),
-            Event::Net(NetNote::ConnectFailed {
+            Event::Net(TcpEvent::ConnectFailed {
                 from: ends.0,
                 to: ends.1,
                 why,
@@ -433,7 +433,7 @@ async fn connect(
     // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = stream.set_nodelay(true);
     let held = context.paths.open(ends.0, ends.1);
-    let event = Event::Net(NetNote::Connected {
+    let event = Event::Net(TcpEvent::Connected {
         conn: conn_id(number),
         from: ends.0,
         to: ends.1,

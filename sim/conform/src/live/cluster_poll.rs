@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, ServerEvent as NodeNote,
-};
+use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, ServerEvent};
 use serde_json::{Map, Value};
 
 use super::context::{LiveContext, node_letter};
@@ -185,7 +183,7 @@ fn record_changes(
     }
     let state = health(&now);
     if (state == ClusterHealth::Ok) != (last.health == ClusterHealth::Ok) {
-        let event = Event::Node(node, NodeNote::Cluster(ClusterEvent::State { state }));
+        let event = Event::Node(node, ServerEvent::Cluster(ClusterEvent::State { state }));
         context.record(context.now(), event);
         last.health = state;
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome, Policy};
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome, Policy};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, RedirectKind};
@@ -72,7 +72,7 @@ impl CommandLog {
         match *event {
             Event::Client(
                 client,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     command,
                     kind,
                     outcome,
@@ -125,7 +125,7 @@ impl CommandLog {
                 };
                 context.record_line(context.plan.client_name(client), line);
             }
-            Event::Client(client, ClientNote::Hop { command, via, .. }) => {
+            Event::Client(client, ClientEvent::Hop { command, via, .. }) => {
                 if let Some(sent) = self.sent.get_mut(&(client, command)) {
                     sent.via.push(via);
                 }
@@ -135,11 +135,11 @@ impl CommandLog {
             | Event::Sentinel { .. }
             | Event::Client(
                 _,
-                ClientNote::Issued { .. }
-                | ClientNote::Element { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. }
-                | ClientNote::Ignored { .. },
+                ClientEvent::Issued { .. }
+                | ClientEvent::Element { .. }
+                | ClientEvent::Heard { .. }
+                | ClientEvent::SubscriptionLost { .. }
+                | ClientEvent::Ignored { .. },
             )
             | Event::Fault { .. } => {}
         }

@@ -9,7 +9,7 @@ use rebound_engine::Time;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Command, CommandKind, FailoverState, NodeId, PeerAction, Role, ServerEvent as NodeNote,
+    Command, CommandKind, FailoverState, NodeId, PeerAction, Role, ServerEvent,
 };
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
@@ -267,7 +267,7 @@ impl LiveOperator {
             context.plan_address(host, port)
         }) {
             Ok(reply) => {
-                let note = NodeNote::Operator {
+                let note = ServerEvent::Operator {
                     command: kind,
                     reply,
                     claim: None,

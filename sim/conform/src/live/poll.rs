@@ -7,7 +7,7 @@ use rebound_engine::Time;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
     ClusterEvent, FailoverEnd, FailoverState, LinkState, NodeId, ReplId, ReplicationStatus, Role,
-    ServerEvent as NodeNote,
+    ServerEvent,
 };
 use serde_json::{Map, Value};
 
@@ -86,7 +86,7 @@ pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
         {
             let event = Event::Node(
                 node,
-                NodeNote::Cluster(ClusterEvent::ShardJoined { formed_by }),
+                ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by }),
             );
             context.record(asked_before.max(noted), event);
         }
@@ -115,7 +115,7 @@ fn record_log(context: &LiveContext, node: NodeId) {
         {
             let ago = cluster_poll::assumed_age(&what, ago).as_nanos() as u64;
             let at = Time(context.now().0.saturating_sub(ago));
-            context.record(at, Event::Node(node, NodeNote::Cluster(what)));
+            context.record(at, Event::Node(node, ServerEvent::Cluster(what)));
         }
         context.record_line_ago(ago, node_letter(node), LineEvent::Log { line: text });
     }
@@ -236,7 +236,7 @@ fn trace_change(
         let state = now.failover;
         let event = Event::Node(
             node,
-            NodeNote::Failover {
+            ServerEvent::Failover {
                 state,
                 target: None,
                 how: FailoverEnd::Underway,
@@ -249,7 +249,7 @@ fn trace_change(
     if before.is_none_or(|before| (before.role, before.link) != (now.role, now.link)) {
         let event = Event::Node(
             node,
-            NodeNote::Role {
+            ServerEvent::Role {
                 role: now.role,
                 primary: None,
                 link: now.link,

@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_net::TcpEvent as NetNote;
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_net::TcpEvent;
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
-    Addr, Command, CommandKind, FailoverState, LinkState, Message, NodeId, Reply, Role,
-    ServerEvent as NodeNote,
+    Addr, Command, CommandKind, FailoverState, LinkState, Message, NodeId, Reply, Role, ServerEvent,
 };
 use rebound_view::{CommandView as OpenCommand, NodeView, RoleStatus, RunState};
 
@@ -314,10 +313,10 @@ impl Sink for ObservedRun {
         let at = record.at;
         self.run.observe(record);
         match record.event {
-            Event::Node(node, NodeNote::Operator { command, reply, .. }) => {
+            Event::Node(node, ServerEvent::Operator { command, reply, .. }) => {
                 self.record_operator_reply(at, node, command, reply)
             }
-            Event::Node(node, NodeNote::Role { .. } | NodeNote::Failover { .. }) => {
+            Event::Node(node, ServerEvent::Role { .. } | ServerEvent::Failover { .. }) => {
                 self.record_state(at, node);
             }
             Event::Fault {
@@ -327,7 +326,7 @@ impl Sink for ObservedRun {
             } => self.record_state(at, NodeId(from.0 as u16)),
             Event::Client(
                 client,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     command,
                     kind,
                     outcome,
@@ -346,7 +345,7 @@ impl Sink for ObservedRun {
                 };
                 self.count_outcome(at, client, kind, how, &path.unwrap_or_default());
             }
-            Event::Net(NetNote::Delivered {
+            Event::Net(TcpEvent::Delivered {
                 conn,
                 from,
                 to,
@@ -361,30 +360,30 @@ impl Sink for ObservedRun {
                 }
             }
             Event::Net(
-                NetNote::Dialled { .. }
-                | NetNote::Connected { .. }
-                | NetNote::ConnectFailed { .. }
-                | NetNote::Closed { .. },
+                TcpEvent::Dialled { .. }
+                | TcpEvent::Connected { .. }
+                | TcpEvent::ConnectFailed { .. }
+                | TcpEvent::Closed { .. },
             )
             | Event::Node(
                 _,
-                NodeNote::Gate { .. }
-                | NodeNote::Released { .. }
-                | NodeNote::Cluster(_)
-                | NodeNote::Process(_)
-                | NodeNote::Repeated { .. }
-                | NodeNote::Published { .. }
-                | NodeNote::Resync { .. },
+                ServerEvent::Gate { .. }
+                | ServerEvent::Released { .. }
+                | ServerEvent::Cluster(_)
+                | ServerEvent::Process(_)
+                | ServerEvent::Repeated { .. }
+                | ServerEvent::Published { .. }
+                | ServerEvent::Resync { .. },
             )
             | Event::Sentinel { .. }
             | Event::Client(
                 _,
-                ClientNote::Issued { .. }
-                | ClientNote::Hop { .. }
-                | ClientNote::Element { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. }
-                | ClientNote::Ignored { .. },
+                ClientEvent::Issued { .. }
+                | ClientEvent::Hop { .. }
+                | ClientEvent::Element { .. }
+                | ClientEvent::Heard { .. }
+                | ClientEvent::SubscriptionLost { .. }
+                | ClientEvent::Ignored { .. },
             )
             | Event::Fault { .. } => {}
         }

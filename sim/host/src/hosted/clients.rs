@@ -33,7 +33,7 @@ struct PendingRequest {
 
 /// The server's end of a client's connection.
 #[derive(Debug)]
-pub(super) struct ClientConnection {
+pub(super) struct RespConnection {
     client: HostId,
     /// The number by which real clients know the connection.
     slot: ConnSlot,
@@ -48,9 +48,9 @@ pub(super) struct ClientConnection {
     postponed: bool,
 }
 
-impl ClientConnection {
-    pub(super) fn new(client: HostId, slot: ConnSlot, authenticates: bool) -> ClientConnection {
-        ClientConnection {
+impl RespConnection {
+    pub(super) fn new(client: HostId, slot: ConnSlot, authenticates: bool) -> RespConnection {
+        RespConnection {
             client,
             slot,
             decoder: Decoder::default(),
@@ -328,7 +328,7 @@ impl Deployment {
     fn relay(
         &self,
         socket: FileId,
-        connection: &ClientConnection,
+        connection: &RespConnection,
         bytes: &[u8],
         replies: &mut TurnReplies,
         context: &mut Context<'_>,
@@ -373,7 +373,7 @@ impl Deployment {
     fn answered(
         &mut self,
         socket: FileId,
-        connection: &mut ClientConnection,
+        connection: &mut RespConnection,
         pending: PendingRequest,
         frame: &Resp,
         replies: &mut TurnReplies,

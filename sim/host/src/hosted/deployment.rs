@@ -18,12 +18,12 @@ use rustix::io::Errno;
 
 use super::affinity::CpuPin;
 use super::binary::{EPOCH, ProbedBinaries};
-use super::clients::ClientConnection;
+use super::clients::RespConnection;
 use super::directory::RunDirectory;
 use super::final_state::IssuedWrites;
 use super::ledger::WriteLedger;
 use super::links::PeerLink;
-use super::monitor::{StateTracker, TraceIds};
+use super::monitor::{NodeMonitor, TraceIds};
 use super::server::{HostedServer, owner};
 use super::{addresses, config, warm_up};
 use crate::Breakpoint;
@@ -47,7 +47,7 @@ pub(super) struct Deployment {
     /// The nodes, then the Sentinels.
     pub(super) servers: Vec<HostedServer>,
     pub(super) links: BTreeMap<FileId, PeerLink>,
-    pub(super) clients: BTreeMap<FileId, ClientConnection>,
+    pub(super) clients: BTreeMap<FileId, RespConnection>,
     pub(super) ids: TraceIds,
     pub(super) ledger: WriteLedger,
     pub(super) writes: IssuedWrites,
@@ -415,7 +415,7 @@ impl Servers for Deployment {
         let socket = open(self)?;
         // Real clients authenticate themselves.
         let authenticates = self.servers[index].config.requirepass && self.plan.visit.is_none();
-        let mut connection = ClientConnection::new(peer, ConnSlot(cookie), authenticates);
+        let mut connection = RespConnection::new(peer, ConnSlot(cookie), authenticates);
         if authenticates {
             let bytes = encode(&["AUTH", config::password(&self.plan)]);
             connection.unread = bytes.len();
@@ -444,7 +444,7 @@ impl Servers for Deployment {
 
     fn kill(&mut self, process: InstanceId) {
         let index = self.index(process);
-        let observed: Option<(StateTracker, u64)> = self.servers[index].kill();
+        let observed: Option<(NodeMonitor, u64)> = self.servers[index].kill();
         if let (InstanceId::Node(node), Some((monitor, streamed))) = (process, observed) {
             if monitor.belief().link == LinkState::Up {
                 self.ledger.stream(node, streamed);

@@ -45,7 +45,7 @@ impl TraceIds {
 
 /// The observed state of one server process.
 #[derive(Debug, Default)]
-pub(super) struct StateTracker {
+pub(super) struct NodeMonitor {
     /// The last status outside of loading.
     pub(super) status: Option<NodeStatus>,
     loading: bool,
@@ -57,7 +57,7 @@ pub(super) struct StateTracker {
     pub(super) lagging_replicas: u32,
 }
 
-impl StateTracker {
+impl NodeMonitor {
     pub(super) fn belief(&self) -> ReplicationStatus {
         self.status
             .as_ref()

@@ -19,7 +19,7 @@ use super::binary::Binary;
 use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
 use super::log::LogLine;
-use super::monitor::StateTracker;
+use super::monitor::NodeMonitor;
 use crate::kernel::{Boot, FileId, Files, KernelError, Machine};
 use crate::reply::Resp;
 
@@ -38,7 +38,7 @@ pub(super) enum ObserverQuery {
     Offset,
     /// A part of the status. The last part completes it.
     Status { last: bool },
-    /// Any other command, whose reply goes to [`ServerProcess::replies`].
+    /// Any other command, whose reply goes to [`HostedProcess::replies`].
     Other,
 }
 
@@ -51,11 +51,11 @@ pub(super) struct ServerStreams {
 }
 
 /// A running server, and the state that ends with it.
-pub(super) struct ServerProcess {
+pub(super) struct HostedProcess {
     pub(super) machine: Machine,
     pub(super) observer: AdminConnection<ObserverQuery>,
     pub(super) operator: AdminConnection<CommandKind>,
-    pub(super) monitor: StateTracker,
+    pub(super) monitor: NodeMonitor,
     /// Whether the status may have changed since the observer last asked for it.
     pub(super) status_is_stale: bool,
     /// The parts of the status that have arrived.
@@ -80,7 +80,7 @@ pub(super) struct HostedServer {
     /// The scenario's configuration of a node; the defaults for a Sentinel.
     pub(super) config: Config,
     pub(super) streams: ServerStreams,
-    pub(super) process: Option<ServerProcess>,
+    pub(super) process: Option<HostedProcess>,
     /// The offset of its wall clock from the other machines', in nanoseconds.
     pub(super) clock_error: i64,
     /// The raw log of all its processes in this run.
@@ -194,11 +194,11 @@ impl HostedServer {
         })
         .map_err(|error| self.kernel_failure(&error))?;
         let password = (self.config.requirepass).then(|| config::password(plan).to_owned());
-        self.process = Some(ServerProcess {
+        self.process = Some(HostedProcess {
             machine,
             observer: AdminConnection::new(self.address.port(), password.clone()),
             operator: AdminConnection::new(self.address.port(), password),
-            monitor: StateTracker::default(),
+            monitor: NodeMonitor::default(),
             status_is_stale: false,
             status_text: String::new(),
             replies: Vec::new(),
@@ -211,7 +211,7 @@ impl HostedServer {
     }
 
     /// Kills the process and returns what was observed of it.
-    pub(super) fn kill(&mut self) -> Option<(StateTracker, u64)> {
+    pub(super) fn kill(&mut self) -> Option<(NodeMonitor, u64)> {
         let process = self.process.take()?;
         self.next_file = process.machine.files.next_id();
         Some((process.monitor, process.streamed))

@@ -17,7 +17,7 @@ use super::clients::{TurnReplies, translate};
 use super::config::SLOW_LOAD;
 use super::deployment::Deployment;
 use super::log::{self, LogLine};
-use super::server::{ObserverQuery, ServerProcess};
+use super::server::{HostedProcess, ObserverQuery};
 use super::status::{self, NodeStatus};
 use crate::kernel::{Activity, FileId, KernelOutput, ProcessExit};
 use crate::reply::Resp;
@@ -56,7 +56,7 @@ fn meets(plan: &Plan, condition: &Condition, activity: Activity<'_>) -> bool {
 }
 
 impl Deployment {
-    fn running(&mut self, index: usize) -> &mut ServerProcess {
+    fn running(&mut self, index: usize) -> &mut HostedProcess {
         self.servers[index]
             .process
             .as_mut()

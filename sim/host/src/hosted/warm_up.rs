@@ -27,7 +27,7 @@ const SECOND: Duration = Duration::secs(1);
 const MAX_TURNS: u64 = 1_000_000;
 
 /// The scheduler and the ideal network of the warm-up.
-struct WarmUp<'a, 'c> {
+struct WarmUpScheduler<'a, 'c> {
     deployment: &'a mut Deployment,
     context: &'a mut Context<'c>,
     busy_until: Vec<Time>,
@@ -40,7 +40,7 @@ pub(super) fn run(
     deployment: &mut Deployment,
     context: &mut Context<'_>,
 ) -> Result<(), ServerError> {
-    let mut warm_up = WarmUp {
+    let mut warm_up = WarmUpScheduler {
         busy_until: vec![Time::ZERO; deployment.servers.len()],
         deployment,
         context,
@@ -85,7 +85,7 @@ pub(super) fn run(
     warm_up.refresh_statuses()
 }
 
-impl WarmUp<'_, '_> {
+impl WarmUpScheduler<'_, '_> {
     /// Starts servers at random times within `spread`, which decide the phases of their crons.
     fn start(
         &mut self,

@@ -9,7 +9,7 @@ use rustix::io::Errno;
 use syscalls::Sysno;
 
 use super::process::GuestProcess;
-use super::scheduler::{NEVER, Thread, WaitReason, failure};
+use super::scheduler::{NEVER, Thread, ThreadWait, failure};
 use super::{Activity, Delays, KernelError, KernelOutput, Machine, ProcessExit, UPTIME};
 
 /// The size at which a log ends the run, in MiB.
@@ -38,7 +38,7 @@ impl Syscall {
 pub(super) enum SyscallOutcome {
     Return(i64),
     /// The thread waits, at most until the deadline.
-    Block(WaitReason, u64),
+    Block(ThreadWait, u64),
     /// The thread's process has ended.
     Exited,
 }
@@ -132,7 +132,7 @@ impl Machine {
                 let absolute = (second & TIMER_ABSTIME != 0).then_some(first as u32 == 0);
                 self.sleep(pid, third, absolute)
             }
-            Sysno::sched_yield => Ok(SyscallOutcome::Block(WaitReason::Sleep, self.clock())),
+            Sysno::sched_yield => Ok(SyscallOutcome::Block(ThreadWait::Sleep, self.clock())),
             Sysno::wait4 => self.wait_for_child(pid, arguments),
             Sysno::kill => self.signal(pid, first as u32, second as i32),
             // Only `raise` and `abort` use this, so the target is the calling thread.
@@ -152,7 +152,7 @@ impl Machine {
         match call.number {
             request::NEW_THREAD => {
                 let slot = self.free_slot()?;
-                self.threads[slot] = Some(Thread::new(pid, WaitReason::Done(0), 0));
+                self.threads[slot] = Some(Thread::new(pid, ThreadWait::Done(0), 0));
                 Ok(SyscallOutcome::Return(slot as i64))
             }
             request::RESERVE_CHILD => Ok(SyscallOutcome::Return(self.free_slot()? as i64)),
@@ -193,7 +193,7 @@ impl Machine {
         if delay == Duration::ZERO {
             SyscallOutcome::Return(result)
         } else {
-            SyscallOutcome::Block(WaitReason::Done(result), self.clock() + delay.as_nanos())
+            SyscallOutcome::Block(ThreadWait::Done(result), self.clock() + delay.as_nanos())
         }
     }
 
@@ -232,7 +232,7 @@ impl Machine {
 
     fn sleep(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> SyscallResult {
         let deadline = self.deadline(pid, timespec, absolute)?;
-        Ok(SyscallOutcome::Block(WaitReason::Sleep, deadline))
+        Ok(SyscallOutcome::Block(ThreadWait::Sleep, deadline))
     }
 
     fn futex(
@@ -252,15 +252,15 @@ impl Machine {
                 }
                 let absolute = (command == WAIT_BITSET).then_some(operation & CLOCK_REALTIME != 0);
                 let deadline = self.deadline(pid, timeout, absolute)?;
-                Ok(SyscallOutcome::Block(WaitReason::Futex(address), deadline))
+                Ok(SyscallOutcome::Block(ThreadWait::Futex(address), deadline))
             }
             WAKE | WAKE_BITSET => {
                 let waiters = (self.threads.iter_mut().flatten()).filter(|thread| {
-                    thread.pid == pid && thread.wait == WaitReason::Futex(address)
+                    thread.pid == pid && thread.wait == ThreadWait::Futex(address)
                 });
                 let mut woken = 0;
                 for thread in waiters.take(value as u32 as usize) {
-                    (thread.wait, thread.deadline) = (WaitReason::Done(0), 0);
+                    (thread.wait, thread.deadline) = (ThreadWait::Done(0), 0);
                     woken += 1;
                 }
                 Ok(SyscallOutcome::Return(woken))
@@ -280,7 +280,7 @@ impl Machine {
         self.processes
             .insert(pid, GuestProcess::attach(real_pid, descriptors)?);
         let starts = self.clock() + self.fork_delay.as_nanos();
-        self.threads[slot] = Some(Thread::new(pid, WaitReason::Done(0), starts));
+        self.threads[slot] = Some(Thread::new(pid, ThreadWait::Done(0), starts));
         Ok(SyscallOutcome::Return(pid.into()))
     }
 
@@ -312,7 +312,7 @@ impl Machine {
             }
             None if children.is_empty() => Err(Errno::CHILD.into()),
             None if options & WNOHANG != 0 => SUCCESS,
-            None => Ok(SyscallOutcome::Block(WaitReason::Child, NEVER)),
+            None => Ok(SyscallOutcome::Block(ThreadWait::Child, NEVER)),
         }
     }
 

@@ -24,7 +24,7 @@ use rebound_preload::abi::request;
 
 pub(crate) use files::{FileId, Files, KernelOutput};
 use process::GuestProcess;
-use scheduler::{Thread, WaitReason};
+use scheduler::{Thread, ThreadWait};
 
 /// The monotonic clock of a machine at `Time::ZERO`, in nanoseconds: a day of uptime.
 const UPTIME: u64 = 86_400_000_000_000;
@@ -152,7 +152,7 @@ impl Machine {
             processes: BTreeMap::new(),
             server_pid,
             last_pid: server_pid,
-            threads: vec![Some(Thread::new(server_pid, WaitReason::Done(0), 0))],
+            threads: vec![Some(Thread::new(server_pid, ThreadWait::Done(0), 0))],
             read_ahead: Vec::new(),
             entropy,
             partial_line: Vec::new(),

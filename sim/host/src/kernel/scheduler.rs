@@ -24,7 +24,7 @@ const CALLS_PER_TURN: u64 = 500_000;
 
 /// The event that wakes a suspended thread before its deadline.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum WaitReason {
+pub(super) enum ThreadWait {
     /// Only the deadline. The call then returns this result.
     Done(i64),
     /// Only the deadline, or a signal.
@@ -43,7 +43,7 @@ pub(super) enum WaitReason {
 pub(super) struct Thread {
     /// The virtual ID of its process.
     pub(super) pid: u32,
-    pub(super) wait: WaitReason,
+    pub(super) wait: ThreadWait,
     /// On the machine's monotonic clock.
     pub(super) deadline: u64,
     call: Syscall,
@@ -52,7 +52,7 @@ pub(super) struct Thread {
 }
 
 impl Thread {
-    pub(super) fn new(pid: u32, wait: WaitReason, deadline: u64) -> Thread {
+    pub(super) fn new(pid: u32, wait: ThreadWait, deadline: u64) -> Thread {
         Thread {
             pid,
             wait,
@@ -84,14 +84,14 @@ impl Machine {
 
     /// Returns whether the server's main thread is between two iterations of its event loop.
     pub(crate) fn is_polling(&self) -> bool {
-        matches!(&self.threads[0], Some(thread) if matches!(thread.wait, WaitReason::Epoll(_)))
+        matches!(&self.threads[0], Some(thread) if matches!(thread.wait, ThreadWait::Epoll(_)))
     }
 
     /// Makes `epoll_wait` fail with `EINTR`, as Linux does after `SIGSTOP` and `SIGCONT`.
     pub(crate) fn interrupt(&mut self) {
         for thread in self.threads.iter_mut().flatten() {
-            if let WaitReason::Epoll(_) = thread.wait {
-                (thread.wait, thread.deadline) = (WaitReason::Done(failure(Errno::INTR)), 0);
+            if let ThreadWait::Epoll(_) = thread.wait {
+                (thread.wait, thread.deadline) = (ThreadWait::Done(failure(Errno::INTR)), 0);
             }
         }
     }
@@ -119,7 +119,7 @@ impl Machine {
                 // not run twice in one.
                 thread.yielded = matches!(
                     wait,
-                    WaitReason::Epoll(_) | WaitReason::Sleep | WaitReason::Done(_)
+                    ThreadWait::Epoll(_) | ThreadWait::Sleep | ThreadWait::Done(_)
                 );
                 (thread.wait, thread.deadline) = (wait, deadline);
             }
@@ -161,12 +161,12 @@ impl Machine {
             return NEVER;
         };
         let ready = match &thread.wait {
-            WaitReason::Epoll(epoll) => self.files.has_events(*epoll),
-            WaitReason::Files(files) => {
+            ThreadWait::Epoll(epoll) => self.files.has_events(*epoll),
+            ThreadWait::Files(files) => {
                 (files.iter()).any(|(id, events)| self.files.poll(*id, *events) != 0)
             }
-            WaitReason::Child => self.processes.values().any(|child| child.exit.is_some()),
-            WaitReason::Done(_) | WaitReason::Sleep | WaitReason::Futex(_) => false,
+            ThreadWait::Child => self.processes.values().any(|child| child.exit.is_some()),
+            ThreadWait::Done(_) | ThreadWait::Sleep | ThreadWait::Futex(_) => false,
         };
         if ready || self.signal_for(slot, thread.pid).is_some() {
             0
@@ -180,24 +180,24 @@ impl Machine {
         let now = self.clock();
         let thread = self.thread(slot);
         let (pid, call, deadline) = (thread.pid, thread.call, thread.deadline);
-        let wait = std::mem::replace(&mut thread.wait, WaitReason::Sleep);
+        let wait = std::mem::replace(&mut thread.wait, ThreadWait::Sleep);
         if let Some(signal) = self.signal_for(slot, pid) {
             self.process(pid).pending_signal = None;
             self.channel.signal.store(signal as u32, Relaxed);
             return Ok(SyscallOutcome::Return(match wait {
-                WaitReason::Done(result) => result,
-                WaitReason::Sleep | WaitReason::Epoll(_) => failure(Errno::INTR),
-                WaitReason::Files(_) | WaitReason::Futex(_) | WaitReason::Child => RESTART,
+                ThreadWait::Done(result) => result,
+                ThreadWait::Sleep | ThreadWait::Epoll(_) => failure(Errno::INTR),
+                ThreadWait::Files(_) | ThreadWait::Futex(_) | ThreadWait::Child => RESTART,
             }));
         }
         Ok(match wait {
-            WaitReason::Done(result) => SyscallOutcome::Return(result),
-            WaitReason::Sleep => SyscallOutcome::Return(0),
-            WaitReason::Futex(_) => SyscallOutcome::Return(failure(Errno::TIMEDOUT)),
-            WaitReason::Epoll(epoll) => {
+            ThreadWait::Done(result) => SyscallOutcome::Return(result),
+            ThreadWait::Sleep => SyscallOutcome::Return(0),
+            ThreadWait::Futex(_) => SyscallOutcome::Return(failure(Errno::TIMEDOUT)),
+            ThreadWait::Epoll(epoll) => {
                 SyscallOutcome::Return(self.report_events(pid, epoll, call))
             }
-            WaitReason::Files(_) | WaitReason::Child => match self.serve(slot, call, delays)? {
+            ThreadWait::Files(_) | ThreadWait::Child => match self.serve(slot, call, delays)? {
                 SyscallOutcome::Block(..) if deadline <= now => {
                     SyscallOutcome::Return(call.timeout_result())
                 }

@@ -9,7 +9,7 @@ use syscalls::Sysno;
 
 use super::calls::{SUCCESS, Syscall, SyscallError, SyscallOutcome, SyscallResult, unsupported};
 use super::files::{Epoll, FileKind, READABLE, WRITABLE};
-use super::scheduler::{NEVER, WaitReason};
+use super::scheduler::{NEVER, ThreadWait};
 use super::{FileId, Machine};
 
 const AF_INET: u16 = 2;
@@ -79,7 +79,7 @@ impl Machine {
             Sysno::epoll_ctl => Machine::epoll_ctl,
             Sysno::epoll_wait => |this, _, id, [_, _, _, timeout, ..]| {
                 Ok(SyscallOutcome::Block(
-                    WaitReason::Epoll(id),
+                    ThreadWait::Epoll(id),
                     this.deadline_in(timeout),
                 ))
             },
@@ -186,7 +186,7 @@ impl Machine {
             timeout => now.saturating_add(timeout),
         };
         Ok(SyscallOutcome::Block(
-            WaitReason::Files(vec![(id, events)]),
+            ThreadWait::Files(vec![(id, events)]),
             deadline,
         ))
     }
@@ -439,7 +439,7 @@ impl Machine {
             return Ok(SyscallOutcome::Return(ready));
         }
         Ok(SyscallOutcome::Block(
-            WaitReason::Files(awaited),
+            ThreadWait::Files(awaited),
             self.deadline_in(timeout),
         ))
     }

@@ -7,7 +7,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::redirects::Redirects;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, ClientId};
+use rebound_client::{ClientEvent, ClientId};
 use rebound_engine::Time;
 use rebound_scenario::results::{ChainHop, Redirection};
 use rebound_scenario::scenario::Plan;
@@ -31,7 +31,7 @@ impl Check for Bounce {
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        if let Event::Client(client, ClientNote::Ended { hops, took, .. }) = event
+        if let Event::Client(client, ClientEvent::Ended { hops, took, .. }) = event
             && *hops > 0
             && let Some(chain) = state.chains.ended()
         {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, ClientId};
+use rebound_client::{ClientEvent, ClientId};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, NodeId, RedirectKind, ReplicationStatus};
@@ -94,7 +94,7 @@ impl Chains {
         match *event {
             Event::Client(
                 client,
-                ClientNote::Hop {
+                ClientEvent::Hop {
                     command,
                     kind,
                     from,
@@ -115,7 +115,7 @@ impl Chains {
                 };
                 self.add(client, command, kind, hop);
             }
-            Event::Client(client, ClientNote::Ended { command, hops, .. }) => {
+            Event::Client(client, ClientEvent::Ended { command, hops, .. }) => {
                 if hops > 0 {
                     self.close(client, command);
                 } else if self.ended.is_some() {
@@ -124,11 +124,11 @@ impl Chains {
             }
             Event::Client(
                 _,
-                ClientNote::Issued { .. }
-                | ClientNote::Ignored { .. }
-                | ClientNote::Element { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
+                ClientEvent::Issued { .. }
+                | ClientEvent::Ignored { .. }
+                | ClientEvent::Element { .. }
+                | ClientEvent::Heard { .. }
+                | ClientEvent::SubscriptionLost { .. },
             )
             | Event::Net(_)
             | Event::Node(..)

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, ClientId, WriteRange};
+use rebound_client::{ClientEvent, ClientId, WriteRange};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{CommandKind, NodeId, ServerEvent as NodeNote, WriteId};
+use rebound_server::valkey::{CommandKind, NodeId, ServerEvent, WriteId};
 
 /// One repeated execution of a write.
 #[derive(Copy, Clone, Debug)]
@@ -67,7 +67,7 @@ impl Check for DuplicateWrite {
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Node(
             by,
-            NodeNote::Repeated {
+            ServerEvent::Repeated {
                 peer,
                 write,
                 changed,
@@ -89,7 +89,7 @@ impl Check for DuplicateWrite {
         }
         if let Event::Client(
             client,
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 kind,
                 writes,
@@ -195,7 +195,7 @@ mod tests {
 
     fn repeated(number: u32) -> Event {
         let peer = HostId(2);
-        let note = NodeNote::Repeated {
+        let note = ServerEvent::Repeated {
             peer,
             write: WriteId(number),
             changed: true,

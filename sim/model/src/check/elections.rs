@@ -2,7 +2,7 @@
 
 use super::CheckState;
 use super::prose::{count_votes, join_with_and};
-use super::role_log::Transition;
+use super::role_log::RoleTransition;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId};
@@ -98,7 +98,7 @@ impl Elections<'_> {
         let name = self.plan.node_name(node);
         let entries = self.state.role_log.of(node);
         let last = entries.take_while(|entry| entry.at <= self.until).last();
-        if last.is_none_or(|last| last.became == Transition::Dead) {
+        if last.is_none_or(|last| last.became == RoleTransition::Dead) {
             return format!(" {name} was down.");
         }
         if self.plan.nodes[usize::from(node.0)]

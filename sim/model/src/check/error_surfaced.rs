@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
@@ -45,7 +45,7 @@ impl Check for ErrorSurfaced {
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Client(
             client,
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 kind,
                 outcome,

@@ -1,9 +1,9 @@
 //! The kinds of trace events to which checks subscribe.
 
 use crate::trace::Event;
-use rebound_client::ClientEvent as ClientNote;
+use rebound_client::ClientEvent;
 use rebound_net::TcpEvent;
-use rebound_server::valkey::{Message, ServerEvent as NodeNote};
+use rebound_server::valkey::{Message, ServerEvent};
 
 /// A class of trace events. Most events are `Delivered` or `Gate`, and few checks need those.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -59,30 +59,30 @@ impl EventKind {
     }
 
     #[inline(always)]
-    pub(crate) fn of_node(note: &NodeNote) -> EventKind {
+    pub(crate) fn of_node(note: &ServerEvent) -> EventKind {
         match note {
-            NodeNote::Gate { .. } => EventKind::Gate,
-            NodeNote::Role { .. } | NodeNote::Failover { .. } | NodeNote::Cluster(_) => {
+            ServerEvent::Gate { .. } => EventKind::Gate,
+            ServerEvent::Role { .. } | ServerEvent::Failover { .. } | ServerEvent::Cluster(_) => {
                 EventKind::Nodes
             }
-            NodeNote::Repeated { .. } => EventKind::Repeated,
-            NodeNote::Published { .. } => EventKind::PubSub,
-            NodeNote::Operator { .. } => EventKind::Control,
-            NodeNote::Released { .. } | NodeNote::Process(_) | NodeNote::Resync { .. } => {
+            ServerEvent::Repeated { .. } => EventKind::Repeated,
+            ServerEvent::Published { .. } => EventKind::PubSub,
+            ServerEvent::Operator { .. } => EventKind::Control,
+            ServerEvent::Released { .. } | ServerEvent::Process(_) | ServerEvent::Resync { .. } => {
                 EventKind::Other
             }
         }
     }
 
     #[inline(always)]
-    pub(crate) fn of_client(note: &ClientNote) -> EventKind {
+    pub(crate) fn of_client(note: &ClientEvent) -> EventKind {
         match note {
-            ClientNote::Issued { .. } => EventKind::Issued,
-            ClientNote::Element { .. } => EventKind::Element,
-            ClientNote::Ended { .. } => EventKind::Ended,
-            ClientNote::Hop { .. } => EventKind::Hop,
-            ClientNote::Heard { .. } | ClientNote::SubscriptionLost { .. } => EventKind::PubSub,
-            ClientNote::Ignored { .. } => EventKind::Other,
+            ClientEvent::Issued { .. } => EventKind::Issued,
+            ClientEvent::Element { .. } => EventKind::Element,
+            ClientEvent::Ended { .. } => EventKind::Ended,
+            ClientEvent::Hop { .. } => EventKind::Hop,
+            ClientEvent::Heard { .. } | ClientEvent::SubscriptionLost { .. } => EventKind::PubSub,
+            ClientEvent::Ignored { .. } => EventKind::Other,
         }
     }
 }

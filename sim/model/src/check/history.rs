@@ -1,9 +1,7 @@
 //! The read and write history that `stale-read` and `linearizability` share, and its scope.
 
 use crate::trace::Event;
-use rebound_client::{
-    ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
-};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, Value};
@@ -43,7 +41,7 @@ impl HistoryEvent {
         match *event {
             Event::Client(
                 client,
-                ClientNote::Issued {
+                ClientEvent::Issued {
                     command,
                     kind,
                     writes,
@@ -57,7 +55,7 @@ impl HistoryEvent {
             }),
             Event::Client(
                 client,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     command,
                     kind,
                     outcome: CommandOutcome::Served,
@@ -82,7 +80,7 @@ impl HistoryEvent {
             }),
             Event::Client(
                 client,
-                ClientNote::Element {
+                ClientEvent::Element {
                     command,
                     from,
                     key,
@@ -98,11 +96,11 @@ impl HistoryEvent {
             }),
             Event::Client(
                 _,
-                ClientNote::Ended { .. }
-                | ClientNote::Hop { .. }
-                | ClientNote::Ignored { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
+                ClientEvent::Ended { .. }
+                | ClientEvent::Hop { .. }
+                | ClientEvent::Ignored { .. }
+                | ClientEvent::Heard { .. }
+                | ClientEvent::SubscriptionLost { .. },
             )
             | Event::Net(_)
             | Event::Node(..)

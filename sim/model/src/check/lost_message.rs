@@ -11,10 +11,10 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_engine::{Duration, Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, ServerEvent};
 
 /// A `PUBLISH` that a node accepted.
 #[derive(Copy, Clone, Debug)]
@@ -92,7 +92,7 @@ impl Check for LostMessage {
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Node(
             by,
-            NodeNote::Published {
+            ServerEvent::Published {
                 channel, message, ..
             },
         ) = *event
@@ -101,15 +101,15 @@ impl Check for LostMessage {
             self.indices
                 .insert(message, (channel, published.len() as u32));
             published.push(Published { at: now, by });
-        } else if let Event::Client(client, ClientNote::Heard { message }) = *event {
+        } else if let Event::Client(client, ClientEvent::Heard { message }) = *event {
             self.heard(client, message);
-        } else if let Event::Client(client, ClientNote::SubscriptionLost { channel, again }) =
+        } else if let Event::Client(client, ClientEvent::SubscriptionLost { channel, again }) =
             *event
         {
             self.lost(now, (client, channel), again);
         } else if let Event::Client(
             client,
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 kind: CommandKind::Subscribe,
                 outcome,
@@ -261,7 +261,7 @@ mod tests {
     }
 
     fn published(millis: u64, message: u32) -> (Time, Event) {
-        let note = NodeNote::Published {
+        let note = ServerEvent::Published {
             peer: rebound_net::HostId(2),
             channel: 3,
             message: MessageId(message),
@@ -273,12 +273,12 @@ mod tests {
         let message = MessageId(message);
         (
             at(millis),
-            Event::Client(ClientId(0), ClientNote::Heard { message }),
+            Event::Client(ClientId(0), ClientEvent::Heard { message }),
         )
     }
 
     fn lost(millis: u64, again: bool) -> (Time, Event) {
-        let note = ClientNote::SubscriptionLost { channel: 3, again };
+        let note = ClientEvent::SubscriptionLost { channel: 3, again };
         (at(millis), Event::Client(ClientId(0), note))
     }
 

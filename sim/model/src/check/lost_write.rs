@@ -10,7 +10,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::write_provenance::WriteProvenance;
 use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, NodeId, Value, WriteId};
@@ -51,7 +51,7 @@ impl Check for LostWrite {
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Client(
             client,
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 kind,
                 outcome: CommandOutcome::Served,

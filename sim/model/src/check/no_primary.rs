@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::elections::Elections;
 use super::event_kind::{EventKind, EventKinds};
 use super::prose::join_with_and;
-use super::role_log::Transition;
+use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
@@ -128,8 +128,8 @@ impl NoPrimary {
     fn cause(&self, outage: &Outage, state: &CheckState) -> Cause {
         let resigned = state.role_log.primary_lost_at(outage.since);
         match resigned.map(|entry| entry.became) {
-            Some(Transition::Dead) => Cause::PrimaryDied,
-            Some(Transition::Replica | Transition::Primary | Transition::Forced) => {
+            Some(RoleTransition::Dead) => Cause::PrimaryDied,
+            Some(RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced) => {
                 Cause::PrimaryDemoted
             }
             None => Cause::NeverOne,
@@ -215,8 +215,8 @@ impl NoPrimary {
         let from = state.role_log.primary_lost_at(since).map(|entry| {
             let name = self.plan.node_name(entry.node);
             match entry.became {
-                Transition::Dead => format!(", when {name} died"),
-                Transition::Replica | Transition::Primary | Transition::Forced => {
+                RoleTransition::Dead => format!(", when {name} died"),
+                RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced => {
                     format!(", when {name} became a replica")
                 }
             }

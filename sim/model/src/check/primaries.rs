@@ -4,7 +4,7 @@ use super::shards::{Shard, Shards};
 use crate::trace::{Event, FaultKind};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Role, ServerEvent as NodeNote};
+use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Role, ServerEvent};
 
 /// A node's role, or the fact that it is down.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ impl Availability {
     /// Returns the node whose status `event` reports, and that status.
     pub(super) fn after(event: &Event) -> Option<(NodeId, Availability)> {
         match *event {
-            Event::Node(node, NodeNote::Role { role, .. }) => match role {
+            Event::Node(node, ServerEvent::Role { role, .. }) => match role {
                 Role::Primary => Some((node, Availability::Primary)),
                 Role::Replica => Some((node, Availability::Replica)),
             },
@@ -34,15 +34,15 @@ impl Availability {
             | Event::Net(_)
             | Event::Node(
                 _,
-                NodeNote::Gate { .. }
-                | NodeNote::Released { .. }
-                | NodeNote::Failover { .. }
-                | NodeNote::Operator { .. }
-                | NodeNote::Cluster(_)
-                | NodeNote::Process(_)
-                | NodeNote::Repeated { .. }
-                | NodeNote::Published { .. }
-                | NodeNote::Resync { .. },
+                ServerEvent::Gate { .. }
+                | ServerEvent::Released { .. }
+                | ServerEvent::Failover { .. }
+                | ServerEvent::Operator { .. }
+                | ServerEvent::Cluster(_)
+                | ServerEvent::Process(_)
+                | ServerEvent::Repeated { .. }
+                | ServerEvent::Published { .. }
+                | ServerEvent::Resync { .. },
             )
             | Event::Sentinel { .. }
             | Event::Client(..) => None,
@@ -162,7 +162,7 @@ impl PrimaryTracker {
                 },
             };
             (node, TrackedNode { standing, ..before })
-        } else if let Event::Node(node, NodeNote::Cluster(what)) = *event {
+        } else if let Event::Node(node, ServerEvent::Cluster(what)) = *event {
             if takes_slots(node, what) {
                 self.has_slots[self.shards.of(node)] = true;
             }

@@ -2,7 +2,7 @@
 
 use super::chains::Hop;
 use super::prose::join_with_and;
-use super::role_log::{RoleLogEntry, Transition};
+use super::role_log::{RoleLogEntry, RoleTransition};
 use super::{Cause, CheckState};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -168,10 +168,10 @@ impl<'a> Redirects<'a> {
     fn became(&self, entry: &RoleLogEntry) -> String {
         let name = self.name(entry.node);
         let became = match entry.became {
-            Transition::Primary => "became a primary",
-            Transition::Replica => "became a replica",
-            Transition::Forced => "forced a failover",
-            Transition::Dead => "died",
+            RoleTransition::Primary => "became a primary",
+            RoleTransition::Replica => "became a replica",
+            RoleTransition::Forced => "forced a failover",
+            RoleTransition::Dead => "died",
         };
         format!("{name} {became} at {}", entry.at)
     }

@@ -3,11 +3,11 @@
 use super::primaries::Availability;
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
-use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, ServerEvent};
 
 /// The state that a node entered.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Transition {
+pub(super) enum RoleTransition {
     /// It was promoted, or started as a primary.
     Primary,
     /// It was demoted, or started as a replica.
@@ -23,7 +23,7 @@ pub(super) enum Transition {
 pub(super) struct RoleLogEntry {
     pub(super) at: Time,
     pub(super) node: NodeId,
-    pub(super) became: Transition,
+    pub(super) became: RoleTransition,
 }
 
 /// The role changes and cluster election events of a run, in order of time.
@@ -37,17 +37,17 @@ impl RoleLog {
     pub(super) fn observe(&mut self, at: Time, event: &Event) {
         let (node, became) = if let Some((node, standing)) = Availability::after(event) {
             let became = match standing {
-                Availability::Primary => Transition::Primary,
-                Availability::Replica => Transition::Replica,
-                Availability::Gone => Transition::Dead,
+                Availability::Primary => RoleTransition::Primary,
+                Availability::Replica => RoleTransition::Replica,
+                Availability::Gone => RoleTransition::Dead,
             };
             (node, became)
-        } else if let Event::Node(node, NodeNote::Failover { how, .. }) = *event
+        } else if let Event::Node(node, ServerEvent::Failover { how, .. }) = *event
             && how == FailoverEnd::Forced
         {
-            (node, Transition::Forced)
+            (node, RoleTransition::Forced)
         } else {
-            if let Event::Node(node, NodeNote::Cluster(what)) = *event
+            if let Event::Node(node, ServerEvent::Cluster(what)) = *event
                 && affects_ownership(node, what)
             {
                 self.elections.push((at, node, what));
@@ -76,14 +76,14 @@ impl RoleLog {
     pub(super) fn was_primary_before(&self, node: NodeId, at: Time) -> bool {
         let before = self.of(node).take_while(|entry| entry.at < at);
         let last = before.last();
-        last.is_some_and(|last| last.became == Transition::Primary)
+        last.is_some_and(|last| last.became == RoleTransition::Primary)
     }
 
     /// Returns the change by which a node stopped being a primary at exactly `at`.
     pub(super) fn primary_lost_at(&self, at: Time) -> Option<&RoleLogEntry> {
         self.entries.iter().find(|entry| {
             entry.at == at
-                && matches!(entry.became, Transition::Replica | Transition::Dead)
+                && matches!(entry.became, RoleTransition::Replica | RoleTransition::Dead)
                 && self.was_primary_before(entry.node, at)
         })
     }
@@ -91,19 +91,19 @@ impl RoleLog {
     /// Returns the change by which a node became a primary at exactly `at`.
     pub(super) fn promoted(&self, at: Time) -> Option<&RoleLogEntry> {
         let mut all = self.entries.iter();
-        all.find(|entry| entry.at == at && entry.became == Transition::Primary)
+        all.find(|entry| entry.at == at && entry.became == RoleTransition::Primary)
     }
 
     /// Returns whether `node` was a primary throughout the period.
     pub(super) fn was_primary(&self, node: NodeId, since: Time, until: Time) -> bool {
         let mut last = None;
         for entry in self.of(node).take_while(|entry| entry.at < until) {
-            if entry.at > since && entry.became != Transition::Primary {
+            if entry.at > since && entry.became != RoleTransition::Primary {
                 return false;
             }
             last = Some(entry);
         }
-        last.is_some_and(|last| last.at <= since && last.became == Transition::Primary)
+        last.is_some_and(|last| last.at <= since && last.became == RoleTransition::Primary)
     }
 
     /// Returns the election events of a period, including both ends, each with its node.

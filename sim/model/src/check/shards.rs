@@ -3,7 +3,7 @@
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent};
 
 /// A shard's number: the index of its first primary. All standalone servers form one shard.
 pub type Shard = usize;
@@ -41,7 +41,8 @@ impl Shards {
 
     /// Applies a `ShardJoined` event, and returns the node and the shard that it left.
     pub(super) fn leaves(&mut self, at: Time, event: &Event) -> Option<(NodeId, Shard)> {
-        let Event::Node(node, NodeNote::Cluster(ClusterEvent::ShardJoined { formed_by })) = *event
+        let Event::Node(node, ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by })) =
+            *event
         else {
             return None;
         };

@@ -9,7 +9,7 @@ use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent as NodeNote, Value,
+    CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent, Value,
 };
 
 pub(super) struct StaleRead {
@@ -68,7 +68,7 @@ impl StaleRead {
     fn gate(&mut self, event: &Event) {
         if let &Event::Node(
             node,
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer,
                 command: CommandKind::Get | CommandKind::MGet,
                 verdict: GateVerdict::Passed,

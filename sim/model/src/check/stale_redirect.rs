@@ -6,7 +6,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::primaries::Availability;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
-use rebound_client::ClientEvent as ClientNote;
+use rebound_client::ClientEvent;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 
@@ -38,7 +38,7 @@ impl Check for StaleRedirect {
         let primaries = &state.primaries;
         let Event::Client(
             client,
-            ClientNote::Hop {
+            ClientEvent::Hop {
                 command,
                 kind,
                 from,
@@ -109,7 +109,7 @@ mod tests {
             at: Time::ZERO + Duration::secs(1),
             event: Event::Client(
                 ClientId(0),
-                ClientNote::Hop {
+                ClientEvent::Hop {
                     command: 7,
                     kind: CommandKind::Get,
                     from: NodeId(0),

@@ -39,7 +39,7 @@ const NO_INDEX: u32 = u32::MAX;
 
 /// The write history of one key.
 #[derive(Copy, Clone, Debug)]
-struct KeyHistory {
+struct KeyVersions {
     /// The index of the latest acknowledged write.
     latest: u32,
     /// The number of unacknowledged deletions. Any of them can explain a missing value.
@@ -48,7 +48,7 @@ struct KeyHistory {
     removed: Option<Time>,
 }
 
-const UNTOUCHED: KeyHistory = KeyHistory {
+const UNTOUCHED: KeyVersions = KeyVersions {
     latest: NO_INDEX,
     removals_open: 0,
     removed: None,
@@ -76,7 +76,7 @@ pub struct StaleValue {
 pub struct StaleReadDetector {
     scope: HistoryScope,
     writes: Vec<WriteRecord>,
-    keys: Vec<KeyHistory>,
+    keys: Vec<KeyVersions>,
     acknowledged: Vec<AcknowledgedWrite>,
 }
 
@@ -103,7 +103,7 @@ impl StaleReadDetector {
 
     pub(crate) fn memory(&self) -> u64 {
         memory::of_list::<WriteRecord>(self.writes.len())
-            + memory::of_list::<KeyHistory>(self.keys.len())
+            + memory::of_list::<KeyVersions>(self.keys.len())
             + memory::of_list::<AcknowledgedWrite>(self.acknowledged.len())
     }
 
@@ -137,7 +137,7 @@ impl StaleReadDetector {
         }
     }
 
-    fn key(&mut self, key: u32) -> &mut KeyHistory {
+    fn key(&mut self, key: u32) -> &mut KeyVersions {
         let index = key as usize;
         if index >= self.keys.len() {
             self.keys.resize(index + 1, UNTOUCHED);

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::role_log::Transition;
+use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, ClientId, WaitReason};
+use rebound_client::{ClientEvent, ClientId, WaitReason};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::CommandKind;
@@ -63,7 +63,7 @@ impl Check for StuckClient {
 
     #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
-        if let Event::Client(client, ClientNote::Ended { command, kind, took, .. }) = *event
+        if let Event::Client(client, ClientEvent::Ended { command, kind, took, .. }) = *event
             && took > self.within
             // A blocking pop waits for its list, not for a failover.
             && !kind.is_blocking_pop()
@@ -116,7 +116,7 @@ impl StuckClient {
             .filter_map(|node| {
                 let last = state.role_log.of(node).next_back()?;
                 let name = self.plan.node_name(node);
-                (last.became == Transition::Dead)
+                (last.became == RoleTransition::Dead)
                     .then(|| format!(" {name} died at {}, and is still down.", last.at))
             })
             .collect()

@@ -3,15 +3,13 @@
 use std::sync::Arc;
 
 use crate::trace::{Event, FaultKind, Record};
-use rebound_client::{
-    ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
-};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::scenario::{Plan, parse};
 use rebound_server::valkey::{
     Addr, ClusterEvent, CommandKind, FailoverState, GateVerdict, LinkState, NodeId, ReplId,
-    ReplicationStatus, Role, ServerEvent as NodeNote, Value, WriteId,
+    ReplicationStatus, Role, ServerEvent, Value, WriteId,
 };
 
 /// A plan with the nodes `old` and `new` (a replica), one client and these checks.
@@ -46,7 +44,7 @@ pub(super) fn shards(timeline: &str) -> Arc<Plan> {
 
 /// Builds a cluster event of `node`.
 pub(super) fn happens(node: u16, what: ClusterEvent) -> Event {
-    Event::Node(NodeId(node), NodeNote::Cluster(what))
+    Event::Node(NodeId(node), ServerEvent::Cluster(what))
 }
 
 /// Builds a role event of `node`.
@@ -55,7 +53,7 @@ pub(super) fn role(node: u16, role: Role) -> Record {
         at: Time::ZERO,
         event: Event::Node(
             NodeId(node),
-            NodeNote::Role {
+            ServerEvent::Role {
                 role,
                 primary: None,
                 link: LinkState::None,
@@ -71,7 +69,7 @@ pub(super) fn role(node: u16, role: Role) -> Record {
 pub(super) fn gate(node: u16, verdict: GateVerdict) -> Event {
     Event::Node(
         NodeId(node),
-        NodeNote::Gate {
+        ServerEvent::Gate {
             peer: HostId(2),
             number: Some(0),
             command: CommandKind::Get,
@@ -114,7 +112,7 @@ pub(super) fn write(
     };
     let begin = Event::Client(
         ClientId(0),
-        ClientNote::Issued {
+        ClientEvent::Issued {
             command: number,
             kind,
             writes,
@@ -153,7 +151,7 @@ pub(super) fn served(
 ) -> Event {
     Event::Client(
         ClientId(0),
-        ClientNote::Ended {
+        ClientEvent::Ended {
             command,
             kind,
             outcome: CommandOutcome::Served,

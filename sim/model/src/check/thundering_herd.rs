@@ -8,7 +8,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{NodeId, ServerEvent};
 
 pub(super) struct ThunderingHerd {
     plan: Arc<Plan>,
@@ -31,7 +31,7 @@ impl Check for ThunderingHerd {
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
-        if let Event::Node(node, NodeNote::Gate { .. }) = event {
+        if let Event::Node(node, ServerEvent::Gate { .. }) = event {
             self.request(now, *node, findings);
         }
     }

@@ -7,7 +7,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent};
 
 /// The way in which a node obtained a config epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Check for TwoInOneEpoch {
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        let Event::Node(node, NodeNote::Cluster(what)) = *event else {
+        let Event::Node(node, ServerEvent::Cluster(what)) = *event else {
             return;
         };
         let (epoch, how) = if let ClusterEvent::ElectionWon { epoch } = what {

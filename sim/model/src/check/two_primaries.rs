@@ -7,7 +7,7 @@ use super::primaries::Availability;
 use super::prose::join_with_and;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent as ClientNote, CommandOutcome};
+use rebound_client::{ClientEvent, CommandOutcome};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::NodeId;
@@ -79,7 +79,7 @@ impl TwoPrimaries {
     fn acknowledge(&mut self, event: &Event) {
         if let Event::Client(
             _,
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 outcome: CommandOutcome::Served,
                 writes,
                 from,

@@ -8,7 +8,7 @@ use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    ClusterEvent, Command, MigrationStep, NodeId, ServerEvent as NodeNote, SetSlot, SlotRange,
+    ClusterEvent, Command, MigrationStep, NodeId, ServerEvent, SetSlot, SlotRange,
 };
 
 /// A completed migration, as its target reported it.
@@ -45,7 +45,7 @@ impl Check for UndoneMigration {
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        if let Event::Node(node, NodeNote::Cluster(what)) = *event
+        if let Event::Node(node, ServerEvent::Cluster(what)) = *event
             && let ClusterEvent::SlotMigration { slots, peer, step } = what
         {
             self.observe_migration(now, node, (slots, peer, step), state, findings);

@@ -8,7 +8,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent};
 
 pub(super) struct UnvotedElection {
     plan: Arc<Plan>,
@@ -34,7 +34,8 @@ impl Check for UnvotedElection {
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        if let Event::Node(node, NodeNote::Cluster(ClusterEvent::ElectionWon { epoch })) = *event {
+        if let Event::Node(node, ServerEvent::Cluster(ClusterEvent::ElectionWon { epoch })) = *event
+        {
             self.won(now, node, epoch, state, findings);
         }
     }

@@ -1,7 +1,7 @@
 //! The provenance of a lost write: the nodes that had it, discarded it, or were promoted without
 //! it.
 
-use super::role_log::Transition;
+use super::role_log::RoleTransition;
 use super::{Cause, CheckState, NodeAtEnd, RunEnd};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -157,7 +157,7 @@ impl WriteProvenance<'_> {
             WriteFate::NeverHad
         } else {
             WriteFate::Promoted {
-                by_force: self.became(Transition::Forced, at),
+                by_force: self.became(RoleTransition::Forced, at),
             }
         };
         Some((at, fact))
@@ -165,11 +165,11 @@ impl WriteProvenance<'_> {
 
     /// Returns whether the acknowledging node died before the promotion.
     fn died_before(&self, promoted: Time) -> bool {
-        self.became(Transition::Dead, promoted).is_some()
+        self.became(RoleTransition::Dead, promoted).is_some()
     }
 
     /// Returns the acknowledging node if it entered `became` between the write and the promotion.
-    fn became(&self, became: Transition, promoted: Time) -> Option<NodeId> {
+    fn became(&self, became: RoleTransition, promoted: Time) -> Option<NodeId> {
         let by = self.by?;
         let mut entries = self.state.role_log.of(by);
         let meanwhile = entries

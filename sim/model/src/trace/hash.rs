@@ -109,14 +109,14 @@ mod tests {
 
     use super::*;
     use crate::trace::Record;
-    use rebound_client::{ClientEvent as ClientNote, ClientId, WriteRange, WrittenKeys};
+    use rebound_client::{ClientEvent, ClientId, WriteRange, WrittenKeys};
     use rebound_engine::Chooser;
     use rebound_server::valkey::CommandKind;
 
     fn issued(at: u64, command: u32) -> Record {
         let event = Event::Client(
             ClientId(3),
-            ClientNote::Issued {
+            ClientEvent::Issued {
                 command,
                 kind: CommandKind::Get,
                 writes: WriteRange::NONE,

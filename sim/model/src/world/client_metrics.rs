@@ -15,12 +15,12 @@ use super::Time;
 use super::blocking_pops::BlockingPops;
 use super::outages::{OutageScope, Outages};
 use crate::trace::FaultKind;
-use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome, PendingCommand};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommand};
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{GroupTally, ServiceKind};
 use rebound_scenario::scenario::{ClientGroup, Plan};
-use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, ServerEvent};
 
 /// The round trips of a healthy client's first command: TCP handshake, client handshake, discovery
 /// of the primary, and the command itself.
@@ -33,14 +33,14 @@ pub(super) struct ClientMetrics {
     groups: Vec<GroupTally>,
     /// Indexed by group: the highest latency of a healthy system.
     prompt: Vec<Duration>,
-    pub(super) clients: Vec<ClientHistory>,
+    pub(super) clients: Vec<ClientOutages>,
     /// Parallel to `clients`.
-    summaries: Vec<ClientSummary>,
+    summaries: Vec<ClientTotals>,
 }
 
 /// The per-client state that the fast path reads. Sixteen fit in a cache line.
 #[derive(Copy, Clone, Debug)]
-struct ClientSummary {
+struct ClientTotals {
     group: u16,
     /// `true` if it has no outage, and none of its open commands was postponed or queued.
     is_healthy: bool,
@@ -48,7 +48,7 @@ struct ClientSummary {
 
 /// The per-client state that only the slow path needs.
 #[derive(Debug, Default)]
-pub(super) struct ClientHistory {
+pub(super) struct ClientOutages {
     /// Indexed by [`ServiceKind`].
     outages_by_kind: [Outages; ServiceKind::ALL.len()],
     /// The sorted numbers of open commands that a server has postponed.
@@ -67,7 +67,7 @@ impl ClientMetrics {
             ..GroupTally::default()
         };
         let group_of = |(group, plan): (u16, &ClientGroup)| {
-            (0..plan.count).map(move |_| ClientSummary {
+            (0..plan.count).map(move |_| ClientTotals {
                 group,
                 is_healthy: true,
             })
@@ -79,7 +79,7 @@ impl ClientMetrics {
                 .map(|group| plan.longest_round_trip(group).times(ROUND_TRIPS))
                 .collect(),
             clients: (0..plan.clients())
-                .map(|_| ClientHistory::default())
+                .map(|_| ClientOutages::default())
                 .collect(),
             summaries: (0..).zip(&plan.groups).flat_map(group_of).collect(),
         }
@@ -111,16 +111,16 @@ impl ClientMetrics {
     }
 
     #[inline(always)]
-    pub(super) fn observe_client(&mut self, now: Time, client: ClientId, note: &ClientNote) {
+    pub(super) fn observe_client(&mut self, now: Time, client: ClientId, note: &ClientEvent) {
         match *note {
-            ClientNote::Issued {
+            ClientEvent::Issued {
                 command,
                 kind,
                 queued_us,
                 keys,
                 ..
             } => self.issued(now, client, (command, kind, keys.base), queued_us),
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 kind,
                 outcome,
@@ -136,21 +136,21 @@ impl ClientMetrics {
                     self.ended(now, client, (command, kind, key), outcome, (hops, took));
                 }
             }
-            ClientNote::Hop { command, kind, .. } | ClientNote::Ignored { command, kind, .. } => {
+            ClientEvent::Hop { command, kind, .. } | ClientEvent::Ignored { command, kind, .. } => {
                 if kind.is_blocking_pop() {
                     self.clients[client.0 as usize].pops.trouble(command, now);
                 }
             }
-            ClientNote::Element { .. }
-            | ClientNote::Heard { .. }
-            | ClientNote::SubscriptionLost { .. } => {}
+            ClientEvent::Element { .. }
+            | ClientEvent::Heard { .. }
+            | ClientEvent::SubscriptionLost { .. } => {}
         }
     }
 
     #[inline(always)]
-    pub(super) fn observe_node(&mut self, now: Time, node: NodeId, note: &NodeNote) {
+    pub(super) fn observe_node(&mut self, now: Time, node: NodeId, note: &ServerEvent) {
         match *note {
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer,
                 number: Some(number),
                 command,
@@ -163,16 +163,16 @@ impl ClientMetrics {
                 GateVerdict::Postponed(_) => self.postponed(now, peer, (number, command)),
                 GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
             },
-            NodeNote::Gate { number: None, .. }
-            | NodeNote::Released { .. }
-            | NodeNote::Role { .. }
-            | NodeNote::Failover { .. }
-            | NodeNote::Operator { .. }
-            | NodeNote::Cluster(_)
-            | NodeNote::Process(_)
-            | NodeNote::Repeated { .. }
-            | NodeNote::Published { .. }
-            | NodeNote::Resync { .. } => {}
+            ServerEvent::Gate { number: None, .. }
+            | ServerEvent::Released { .. }
+            | ServerEvent::Role { .. }
+            | ServerEvent::Failover { .. }
+            | ServerEvent::Operator { .. }
+            | ServerEvent::Cluster(_)
+            | ServerEvent::Process(_)
+            | ServerEvent::Repeated { .. }
+            | ServerEvent::Published { .. }
+            | ServerEvent::Resync { .. } => {}
         }
     }
 
@@ -344,7 +344,7 @@ impl ClientMetrics {
     }
 }
 
-impl ClientHistory {
+impl ClientOutages {
     fn is_healthy(&self) -> bool {
         self.postponed.is_empty()
             && self.queued.is_empty()

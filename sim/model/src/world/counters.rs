@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use rebound_client::{ClientEvent as ClientNote, CommandOutcome};
+use rebound_client::{ClientEvent, CommandOutcome};
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{Bounces, CommandCounts, Hops, Resyncs};
-use rebound_server::valkey::{Message, ServerEvent as NodeNote};
+use rebound_server::valkey::{Message, ServerEvent};
 
 /// The buckets of the histogram of redirects per command. The last one is open-ended.
 const HISTOGRAM: usize = 33;
@@ -41,9 +41,9 @@ impl Default for RunCounters {
 
 impl RunCounters {
     #[inline(always)]
-    pub(super) fn observe_client(&mut self, note: &ClientNote) {
+    pub(super) fn observe_client(&mut self, note: &ClientEvent) {
         match *note {
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 outcome,
                 hops,
                 bounces,
@@ -59,31 +59,31 @@ impl RunCounters {
                 }
                 self.count_chain(hops, bounces);
             }
-            ClientNote::Hop { bounce, .. } => {
+            ClientEvent::Hop { bounce, .. } => {
                 self.hops.total += 1;
                 self.bounces.total += u64::from(bounce);
             }
-            ClientNote::Issued { .. } => self.commands.issued += 1,
-            ClientNote::Ignored { .. }
-            | ClientNote::Element { .. }
-            | ClientNote::Heard { .. }
-            | ClientNote::SubscriptionLost { .. } => {}
+            ClientEvent::Issued { .. } => self.commands.issued += 1,
+            ClientEvent::Ignored { .. }
+            | ClientEvent::Element { .. }
+            | ClientEvent::Heard { .. }
+            | ClientEvent::SubscriptionLost { .. } => {}
         }
     }
 
     #[inline(always)]
-    pub(super) fn observe_node(&mut self, note: &NodeNote) {
+    pub(super) fn observe_node(&mut self, note: &ServerEvent) {
         match *note {
-            NodeNote::Repeated { .. } => self.repeated += 1,
-            NodeNote::Resync { peer, how } => self.resyncs.entry(peer).or_default().count(how),
-            NodeNote::Gate { .. }
-            | NodeNote::Released { .. }
-            | NodeNote::Role { .. }
-            | NodeNote::Failover { .. }
-            | NodeNote::Operator { .. }
-            | NodeNote::Cluster(_)
-            | NodeNote::Process(_)
-            | NodeNote::Published { .. } => {}
+            ServerEvent::Repeated { .. } => self.repeated += 1,
+            ServerEvent::Resync { peer, how } => self.resyncs.entry(peer).or_default().count(how),
+            ServerEvent::Gate { .. }
+            | ServerEvent::Released { .. }
+            | ServerEvent::Role { .. }
+            | ServerEvent::Failover { .. }
+            | ServerEvent::Operator { .. }
+            | ServerEvent::Cluster(_)
+            | ServerEvent::Process(_)
+            | ServerEvent::Published { .. } => {}
         }
     }
 

@@ -11,7 +11,7 @@ use rebound_server::valkey::{BusDirection, NodeId};
 
 /// A fault that has begun. It stays in the list after it ends, so indices are stable.
 #[derive(Clone, Debug)]
-pub(super) struct ActiveFault {
+pub(super) struct ActivePathFault {
     undo: FaultUndo,
     over: bool,
 }
@@ -302,7 +302,9 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let index = self.state.active.len() as u16;
-        self.state.active.push(ActiveFault { undo, over: false });
+        self.state
+            .active
+            .push(ActivePathFault { undo, over: false });
         sched.schedule(sched.now() + lasts, Event::FaultOver(index).into());
     }
 

@@ -37,7 +37,7 @@ use std::sync::Arc;
 use self::clients::ClientPort;
 use self::event::{Event, PackedEvent};
 use self::external_clients::ExternalClientPort;
-use self::faults::ActiveFault;
+use self::faults::ActivePathFault;
 use self::nodes::NodeProcess;
 use self::real::RealServers;
 use self::recorder::Recorder;
@@ -75,7 +75,7 @@ pub(crate) struct WorldState {
     payloads: Payloads,
     next_write: WriteId,
     waiting: Vec<PendingStep>,
-    active: Vec<ActiveFault>,
+    active: Vec<ActivePathFault>,
     /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
     /// This seed's draws for each of the plan's random faults.

@@ -22,8 +22,8 @@ use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{
     Addr, AddressBook, Behaviour, Command, CommandKind, Config, ConnSlot, Effect, FailoverState,
-    HostClock, Input, LinkNo, Message, NodeId, Reply, Request, Role, Server,
-    ServerEvent as NodeNote, StartMode, Tag, Turn,
+    HostClock, Input, LinkNo, Message, NodeId, Reply, Request, Role, Server, ServerEvent,
+    StartMode, Tag, Turn,
 };
 
 /// A simulated server, with the state of its process and its host.
@@ -405,7 +405,7 @@ impl ActiveRun<'_> {
                 if left.len() > 3 * EFFECTS_AHEAD {
                     node.prefetch_replies(left, net, &sched.chooser);
                 }
-            } else if let Effect::Note(note @ NodeNote::Gate { .. }) = effect {
+            } else if let Effect::Note(note @ ServerEvent::Gate { .. }) = effect {
                 recorder.record_node(&mut self.sink, sched.now(), id, note);
             } else {
                 return Some(node_effects.len() - left.len());
@@ -526,7 +526,7 @@ impl ActiveRun<'_> {
         let command = command.map(|(_, command)| *command);
         let Some(command) = command else { return };
         let now = sched.now();
-        let note = NodeNote::Operator {
+        let note = ServerEvent::Operator {
             command,
             reply,
             claim: self.node(id).server.claim(),
@@ -554,10 +554,15 @@ impl ActiveRun<'_> {
     ///
     /// A replica also reports its role whenever its link changes, which fires nothing.
     #[inline]
-    pub(super) fn state_triggers(&mut self, node: NodeId, note: NodeNote, sched: &mut Scheduler) {
-        if let NodeNote::Failover { state, .. } = note {
+    pub(super) fn state_triggers(
+        &mut self,
+        node: NodeId,
+        note: ServerEvent,
+        sched: &mut Scheduler,
+    ) {
+        if let ServerEvent::Failover { state, .. } = note {
             self.trigger(Trigger::FailoverState(node, state), sched);
-        } else if let NodeNote::Role { role, .. } = note
+        } else if let ServerEvent::Role { role, .. } = note
             && self.node(node).role.replace(role) != Some(role)
         {
             let trigger = match role {

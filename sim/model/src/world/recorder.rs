@@ -11,11 +11,11 @@ use super::steps::StepTracker;
 use super::warm_up::WarmUp;
 use crate::check::{Checks, EventKind};
 use crate::trace::{ActiveSink, Event, TraceHash};
-use rebound_client::{ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ElementLog, Message, NodeId, ServerEvent as NodeNote};
+use rebound_server::valkey::{ElementLog, Message, NodeId, ServerEvent};
 
 /// The consumers of a run's trace.
 pub(super) struct Recorder {
@@ -57,10 +57,10 @@ impl Recorder {
         &mut self,
         sink: &mut ActiveSink<'_>,
         now: Time,
-        (client, note): (ClientId, &ClientNote),
+        (client, note): (ClientId, &ClientEvent),
         log: &ElementLog,
     ) {
-        if let &ClientNote::Ended {
+        if let &ClientEvent::Ended {
             command,
             outcome: CommandOutcome::Served,
             took,
@@ -71,7 +71,7 @@ impl Recorder {
         } = note
         {
             for (index, value) in log.values(elements).iter().enumerate() {
-                let element = ClientNote::Element {
+                let element = ClientEvent::Element {
                     command,
                     from,
                     key: key.wrapping_add(index as u32),
@@ -127,7 +127,7 @@ impl Recorder {
         sink: &mut ActiveSink<'_>,
         now: Time,
         id: NodeId,
-        note: &NodeNote,
+        note: &ServerEvent,
     ) {
         self.hash.absorb_node(now, id, note);
         self.counters.observe_node(note);
@@ -144,7 +144,7 @@ impl Recorder {
         sink: &mut ActiveSink<'_>,
         now: Time,
         id: ClientId,
-        note: &ClientNote,
+        note: &ClientEvent,
     ) {
         let kind = EventKind::of_client(note);
         self.hash.absorb_client(now, id, note);

@@ -1,10 +1,10 @@
 //! Oracles for the sentences about stuck commands, errors, lost messages and duplicate writes.
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::CheckId;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{CommandKind, MessageId, NodeId, ServerEvent as NodeNote, WriteId};
+use rebound_sim::valkey::{CommandKind, MessageId, NodeId, ServerEvent, WriteId};
 
 use crate::truth::claims::Claim;
 use crate::truth::sentences::Sentence;
@@ -15,7 +15,7 @@ pub const SENTENCES: &[Sentence] = &[
         r"It took {d}(?:, and {w} of that after the fault phase ended, at {t})?; {m} is allowed\.",
         |c| {
             let (_, ended) = c.command()?;
-            let (_, ClientNote::Ended { took, .. }) = ended? else {
+            let (_, ClientEvent::Ended { took, .. }) = ended? else {
                 return None;
             };
             Some(took.to_string() == c.text("d"))
@@ -40,14 +40,14 @@ pub const SENTENCES: &[Sentence] = &[
         |c| {
             let code = c.text("code");
             let failed = c.seen.events().filter(|(_, event)| {
-            matches!(event, Event::Client(_, ClientNote::Ended { outcome, .. }) if outcome.code() == Some(code))
+            matches!(event, Event::Client(_, ClientEvent::Ended { outcome, .. }) if outcome.code() == Some(code))
         });
             let told = c
                 .words
                 .name("n")
                 .map_or(Some(1), |n| n.as_str().parse().ok())?;
             let failed: Vec<&(Time, Event)> = failed.collect();
-            let (at, Event::Client(_, ClientNote::Ended { from, .. })) = failed.first()? else {
+            let (at, Event::Client(_, ClientEvent::Ended { from, .. })) = failed.first()? else {
                 return None;
             };
             let sender = c.words.name("a").map(|name| name.as_str());
@@ -77,7 +77,7 @@ pub const SENTENCES: &[Sentence] = &[
         r"(?P<effect>The repetition left the dataset unchanged|The counter was incremented once per execution|The element was added to the list once per execution|One element was popped per execution, but the application received at most one|It undid other writes that had been made to its keys in between)\.",
         |c| {
             let changed = c.repetitions()?.iter().any(|one| one.3);
-            let (_, ClientNote::Ended { kind, .. }) = c.command()?.1? else {
+            let (_, ClientEvent::Ended { kind, .. }) = c.command()?.1? else {
                 return None;
             };
             let effect = c.text("effect");
@@ -135,7 +135,7 @@ impl Claim<'_> {
         let client = self.seen.client(self.finding.client.as_ref()?)?;
         let host = self.seen.plan.client_host(client);
         let of_command = |write: WriteId| match self.command().and_then(|life| life.1) {
-            Some((_, ClientNote::Ended { writes, .. })) => {
+            Some((_, ClientEvent::Ended { writes, .. })) => {
                 writes.first <= write && write.0 - writes.first.0 < u32::from(writes.count)
             }
             _ => true,
@@ -144,7 +144,7 @@ impl Claim<'_> {
         for (at, event) in self.seen.events() {
             if let Event::Node(
                 node,
-                NodeNote::Repeated {
+                ServerEvent::Repeated {
                     peer,
                     write,
                     changed,
@@ -173,7 +173,7 @@ impl Claim<'_> {
         for (at, event) in self.seen.events() {
             if let Event::Node(
                 _,
-                NodeNote::Published {
+                ServerEvent::Published {
                     channel, message, ..
                 },
             ) = *event
@@ -183,7 +183,7 @@ impl Claim<'_> {
             {
                 all.push((message, false));
             }
-            if let Event::Client(client, ClientNote::Heard { message }) = *event
+            if let Event::Client(client, ClientEvent::Heard { message }) = *event
                 && client == listener
                 && let Some(one) = all.iter_mut().find(|one| one.0 == message)
             {
@@ -197,7 +197,7 @@ impl Claim<'_> {
         let by = self.node("a")?;
         Some(self.seen.events().any(|(at, event)| {
             at.0 == self.finding.at_ns
-                && matches!(event, Event::Node(node, NodeNote::Published { .. }) if *node == by)
+                && matches!(event, Event::Node(node, ServerEvent::Published { .. }) if *node == by)
         }))
     }
 
@@ -208,7 +208,7 @@ impl Claim<'_> {
         before.find_map(|(at, event)| {
             let Event::Client(
                 client,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     kind: CommandKind::Subscribe,
                     outcome: CommandOutcome::Served,
                     from,
@@ -228,7 +228,7 @@ impl Claim<'_> {
         let mut before = self.seen.events().rev();
         let lost = before.find(|(at, event)| {
             at.0 < self.finding.at_ns
-                && matches!(event, Event::Client(client, ClientNote::SubscriptionLost { .. }) if *client == listener)
+                && matches!(event, Event::Client(client, ClientEvent::SubscriptionLost { .. }) if *client == listener)
         });
         lost.map(|(at, _)| *at)
     }

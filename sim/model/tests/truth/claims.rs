@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use rebound_sim::results::Finding;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, NodeId, Role, ServerEvent as NodeNote};
+use rebound_sim::valkey::{ClusterEvent, NodeId, Role, ServerEvent};
 use regex::Captures;
 
 use crate::truth::seen::{Life, Seen};
@@ -105,7 +105,7 @@ impl Claim<'_> {
         };
         self.is_printed("t", Time::ZERO)
             || self.seen.at(self.text("t"), |event| {
-                matches!(event, Event::Node(of, NodeNote::Cluster(ClusterEvent::SlotsMoved { to, .. })) if *of == node && *to == node)
+                matches!(event, Event::Node(of, ServerEvent::Cluster(ClusterEvent::SlotsMoved { to, .. })) if *of == node && *to == node)
             })
     }
 
@@ -118,7 +118,7 @@ impl Claim<'_> {
         let node = self.node(name)?;
         let events = self.seen.events().filter(|(at, _)| *at >= since);
         let own = events.filter_map(|(_, event)| match event {
-            Event::Node(of, NodeNote::Cluster(what)) if *of == node => Some(*what),
+            Event::Node(of, ServerEvent::Cluster(what)) if *of == node => Some(*what),
             Event::Node(..)
             | Event::Net(_)
             | Event::Client(..)
@@ -175,7 +175,7 @@ impl Claim<'_> {
     pub fn idle(&self, name: &str) -> Option<bool> {
         let down = |node: &NodeId| {
             self.seen.events().any(|(at, event)| {
-                matches!(event, Event::Node(of, NodeNote::Cluster(ClusterEvent::State { .. })) if of == node) && {
+                matches!(event, Event::Node(of, ServerEvent::Cluster(ClusterEvent::State { .. })) if of == node) && {
                     let now = self.seen.standing(*node, *at, true);
                     now.is_primary() && now.is_down
                 }

@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use rebound_sim::results::CheckId;
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, NodeId, ServerEvent as NodeNote};
+use rebound_sim::valkey::{ClusterEvent, NodeId, ServerEvent};
 
 use crate::truth::claims::Claim;
 use crate::truth::sentences::Sentence;
@@ -13,7 +13,7 @@ impl Claim<'_> {
     fn then(&self, node: NodeId, at: Time, what: impl Fn(&ClusterEvent) -> bool) -> bool {
         self.seen.events().any(|(when, event)| {
             *when == at
-                && matches!(event, Event::Node(of, NodeNote::Cluster(is)) if *of == node && what(is))
+                && matches!(event, Event::Node(of, ServerEvent::Cluster(is)) if *of == node && what(is))
         })
     }
 
@@ -23,7 +23,7 @@ impl Claim<'_> {
         let until = Time(self.finding.at_ns);
         let vote = ClusterEvent::Voted { to, epoch };
         let votes = self.seen.events().filter(|(at, event)| {
-            *at <= until && matches!(event, Event::Node(_, NodeNote::Cluster(is)) if *is == vote)
+            *at <= until && matches!(event, Event::Node(_, ServerEvent::Cluster(is)) if *is == vote)
         });
         let told = match told.split(' ').next() {
             Some("no" | "nobody") => Some(0),
@@ -50,7 +50,7 @@ impl Claim<'_> {
             let stood = self.seen.events().filter(|(at, event)| {
                 since <= *at
                     && *at <= until
-                    && matches!(event, Event::Node(of, NodeNote::Cluster(ClusterEvent::ElectionStarted { .. })) if Some(*of) == node)
+                    && matches!(event, Event::Node(of, ServerEvent::Cluster(ClusterEvent::ElectionStarted { .. })) if Some(*of) == node)
             });
             stood.count() as u64 == more + 3
         }))
@@ -68,7 +68,7 @@ pub const SENTENCES: &[Sentence] = &[
         r"{b} had taken slots {s} from {a} at {t}, and lost them to {x}, although no migration had moved them there\.",
         |c| {
             let (a, b, x) = (c.node("a")?, c.node("b")?, c.node("x")?);
-            let moved = |event: &Event, to: NodeId| matches!(event, Event::Node(of, NodeNote::Cluster(ClusterEvent::SlotsMoved { to: is, .. })) if *of == b && *is == to);
+            let moved = |event: &Event, to: NodeId| matches!(event, Event::Node(of, ServerEvent::Cluster(ClusterEvent::SlotsMoved { to: is, .. })) if *of == b && *is == to);
             let took = c.seen.at(c.text("t"), |event| moved(event, b));
             let then = Time(c.finding.at_ns);
             let mut events = c.seen.events();
@@ -126,7 +126,7 @@ pub const SENTENCES: &[Sentence] = &[
             let (a, b) = (c.node("a")?, c.node("b")?);
             let first = c.text("had") == "won it";
             let had = c.seen.at(c.text("t"), |event| {
-                matches!(event, Event::Node(of, NodeNote::Cluster(is)) if *of == a && gets(is, first))
+                matches!(event, Event::Node(of, ServerEvent::Cluster(is)) if *of == a && gets(is, first))
             });
             let second = c.text("now").starts_with("won");
             Some(a != b && had && c.then(b, Time(c.finding.at_ns), |is| gets(is, second)))

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::scenario::{Names, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, FailoverEnd, Message, NodeId, Role, ServerEvent as NodeNote,
+    ClusterEvent, ClusterHealth, FailoverEnd, Message, NodeId, Role, ServerEvent,
 };
 
 /// The records of a run that findings refer to.
@@ -29,7 +29,7 @@ impl Sink for Seen {
             }
             Event::Net(TcpEvent::Dialled { .. }) => true,
             Event::Net(_) => false,
-            Event::Node(_, NodeNote::Gate { .. } | NodeNote::Released { .. }) => false,
+            Event::Node(_, ServerEvent::Gate { .. } | ServerEvent::Released { .. }) => false,
             Event::Node(..) | Event::Client(..) | Event::Fault { .. } | Event::Sentinel { .. } => {
                 true
             }
@@ -41,7 +41,7 @@ impl Sink for Seen {
 }
 
 /// The issue time of a command, and the time and event of its end.
-pub type Life<'a> = (Option<Time>, Option<(Time, &'a ClientNote)>);
+pub type Life<'a> = (Option<Time>, Option<(Time, &'a ClientEvent)>);
 
 /// The state of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,7 +86,7 @@ impl Seen {
     /// Returns the node and the role that an event reports. A dead node has no role.
     pub fn becomes(event: &Event) -> Option<(NodeId, Option<Role>)> {
         match *event {
-            Event::Node(node, NodeNote::Role { role, .. }) => Some((node, Some(role))),
+            Event::Node(node, ServerEvent::Role { role, .. }) => Some((node, Some(role))),
             Event::Fault {
                 kind: FaultKind::Crash | FaultKind::HostDown,
                 from: HostId(host),
@@ -125,7 +125,7 @@ impl Seen {
                     }
                 }
             }
-            if let Event::Node(of, NodeNote::Cluster(what)) = *event
+            if let Event::Node(of, ServerEvent::Cluster(what)) = *event
                 && of == node
             {
                 if let ClusterEvent::State { state } = what {
@@ -179,7 +179,7 @@ impl Seen {
         for (at, event) in &self.records {
             if let Event::Client(
                 _,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     outcome: CommandOutcome::Served,
                     writes,
                     from,
@@ -210,7 +210,7 @@ impl Seen {
     /// Returns whether a node forced a failover between these times.
     pub fn forced(&self, node: NodeId, since: Time, until: Time) -> bool {
         self.records.iter().any(|(at, event)| {
-            let forced = matches!(event, Event::Node(of, NodeNote::Failover { how: FailoverEnd::Forced, .. }) if *of == node);
+            let forced = matches!(event, Event::Node(of, ServerEvent::Failover { how: FailoverEnd::Forced, .. }) if *of == node);
             forced && since <= *at && *at <= until
         })
     }
@@ -247,7 +247,7 @@ impl Seen {
     pub fn shard(&self, node: NodeId, until: Time) -> NodeId {
         let before = self.records.iter().take_while(|(at, _)| *at < until);
         let joined = before.filter_map(|(_, event)| match event {
-            Event::Node(of, NodeNote::Cluster(ClusterEvent::ShardJoined { formed_by })) => {
+            Event::Node(of, ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by })) => {
                 (*of == node).then_some(*formed_by)
             }
             Event::Node(..)
@@ -294,12 +294,12 @@ impl Seen {
             if *of != client {
                 continue;
             }
-            if let ClientNote::Issued { command, .. } = note
+            if let ClientEvent::Issued { command, .. } = note
                 && *command == number
             {
                 issued = Some(*at);
             }
-            if let ClientNote::Ended { command, .. } = note
+            if let ClientEvent::Ended { command, .. } = note
                 && *command == number
             {
                 ended = Some((*at, note));

@@ -4,11 +4,11 @@ use std::sync::LazyLock;
 
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
-use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
+use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    ClusterEvent, FailoverState, MigrationStep, NodeId, ProcessEvent, Role, ServerEvent as NodeNote,
+    ClusterEvent, FailoverState, MigrationStep, NodeId, ProcessEvent, Role, ServerEvent,
 };
 use regex::Regex;
 
@@ -152,7 +152,7 @@ const SENTENCES: &[Sentence] = &[
         r"({k} of its {n} writes are gone\. )?It was acknowledged by {a} at {t}\.",
         |c| {
             let (at, note) = c.command()?.1?;
-            let ClientNote::Ended {
+            let ClientEvent::Ended {
                 outcome: CommandOutcome::Served,
                 from,
                 writes,
@@ -194,7 +194,7 @@ const SENTENCES: &[Sentence] = &[
         |c| {
             let (a, after) = (c.node("a")?, c.number("m")?);
             let loaded = c.seen.at(c.text("t"), |event| {
-            matches!(event, Event::Node(of, NodeNote::Role { offset, role: Role::Replica, .. }) if *of == a && *offset == after)
+            matches!(event, Event::Node(of, ServerEvent::Role { offset, role: Role::Replica, .. }) if *of == a && *offset == after)
         });
             Some(loaded && c.seen.snapshot(c.node("b")?, a, c.text("t")))
         },
@@ -206,7 +206,7 @@ const SENTENCES: &[Sentence] = &[
             let (a, after) = (c.node("a")?, c.number("m")?);
             let mut later = c.seen.later(c.text("t")).iter();
             let offset = later.find_map(|(_, event)| match event {
-                Event::Node(of, NodeNote::Role { offset, .. }) if *of == a => Some(*offset),
+                Event::Node(of, ServerEvent::Role { offset, .. }) if *of == a => Some(*offset),
                 Event::Node(..)
                 | Event::Net(_)
                 | Event::Client(..)
@@ -215,7 +215,7 @@ const SENTENCES: &[Sentence] = &[
             });
             // What waited while it loaded is carried out before it says what it is.
             let loads = c.seen.at(c.text("t"), |event| {
-                matches!(event, Event::Node(of, NodeNote::Process(ProcessEvent::Loads { .. })) if *of == a)
+                matches!(event, Event::Node(of, ServerEvent::Process(ProcessEvent::Loads { .. })) if *of == a)
             });
             let started = offset.is_some_and(|offset| offset == after || loads && offset > after);
             Some(started && c.seen.restarted(a, c.text("t")))
@@ -237,8 +237,8 @@ const SENTENCES: &[Sentence] = &[
                     )
             };
             Some(c.seen.at(c.text("t"), |event| {
-                matches!(event, Event::Node(of, NodeNote::Cluster(what)) if *of == a && lost(what))
-                    || matches!(event, Event::Node(of, NodeNote::Role { role: Role::Primary, .. }) if *of == a)
+                matches!(event, Event::Node(of, ServerEvent::Cluster(what)) if *of == a && lost(what))
+                    || matches!(event, Event::Node(of, ServerEvent::Role { role: Role::Primary, .. }) if *of == a)
             }))
         },
     ),
@@ -383,7 +383,7 @@ const SENTENCES: &[Sentence] = &[
             let stood = own.contains(&ClusterEvent::ElectionStarted { epoch });
             let won = own.contains(&ClusterEvent::ElectionWon { epoch });
             let voted = ClusterEvent::Voted { to: node, epoch };
-            let votes = c.seen.events().filter(|(_, event)| matches!(event, Event::Node(_, NodeNote::Cluster(what)) if *what == voted));
+            let votes = c.seen.events().filter(|(_, event)| matches!(event, Event::Node(_, ServerEvent::Cluster(what)) if *what == voted));
             let told = c.text("v").parse().unwrap_or(0);
             Some(stood && !won && votes.count() == told)
         },

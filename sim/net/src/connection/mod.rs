@@ -5,7 +5,7 @@
 
 mod nagle;
 
-pub(super) use self::nagle::{Nagle, Placement};
+pub(super) use self::nagle::{Nagle, NagleDecision};
 
 use crate::path::{NONE, Route, SegmentDraw};
 use crate::types::{HostId, TcpTimers};

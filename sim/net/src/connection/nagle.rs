@@ -27,7 +27,7 @@ pub(crate) struct Nagle {
 }
 
 /// The segment in which a write travels.
-pub(crate) enum Placement {
+pub(crate) enum NagleDecision {
     /// A new segment, first transmitted at this time.
     At(Time),
     /// The previous segment, which has these times.
@@ -48,14 +48,14 @@ impl Default for Nagle {
 
 impl Nagle {
     /// Returns the segment for a message that is written at `at`.
-    pub fn place_message<M>(&self, pipe: &Pipe, items: &PipeItems<M>, at: Time) -> Placement {
+    pub fn place_message<M>(&self, pipe: &Pipe, items: &PipeItems<M>, at: Time) -> NagleDecision {
         match pipe.back(items) {
             Some(last) if last.timing.waits(at) => {
                 let mut timing = last.timing;
                 timing.sent_at = at;
-                Placement::With(timing)
+                NagleDecision::With(timing)
             }
-            Some(_) | None => Placement::At(at.max(self.acknowledged_at)),
+            Some(_) | None => NagleDecision::At(at.max(self.acknowledged_at)),
         }
     }
 
@@ -66,9 +66,9 @@ impl Nagle {
         items: &mut PipeItems<M>,
         at: Time,
         timers: &TcpTimers,
-    ) -> Placement {
+    ) -> NagleDecision {
         self.release(pipe, items, at, timers);
-        Placement::At(at)
+        NagleDecision::At(at)
     }
 
     /// Transmits the held-back segments at `at`, and returns whether there were any.

@@ -8,14 +8,13 @@ use crate::format;
 use crate::run::{ChangedHost, CommandView, DialId, FlightId, NodeView, RunState};
 use crate::story::{Story, StoryFilter, StoryKind};
 use rebound_engine::{Duration, Time};
-use rebound_net::{CloseReason, ConnectFailure, HostId, TcpEvent as NetNote};
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_net::{CloseReason, ConnectFailure, HostId, TcpEvent};
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink, TraceLevel};
 use rebound_sim::valkey::{
-    Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Reply, Role,
-    ServerEvent as NodeNote,
+    Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Reply, Role, ServerEvent,
 };
 
 /// A candidate row, before folding.
@@ -520,9 +519,9 @@ impl DiagramBuilder {
         true
     }
 
-    fn net(&mut self, note: &NetNote<Message>, text: Option<StoryText>) {
+    fn net(&mut self, note: &TcpEvent<Message>, text: Option<StoryText>) {
         match *note {
-            NetNote::Dialled { from, to, .. } => {
+            TcpEvent::Dialled { from, to, .. } => {
                 let shown = self.filter.kinds.contains(&StoryKind::Connection);
                 if let Some(line) = text.filter(|_| shown)
                     && let Some(dial) = self.run.dial()
@@ -534,23 +533,23 @@ impl DiagramBuilder {
                     self.dialled.insert(dial, index);
                 }
             }
-            NetNote::Connected { .. } => {
+            TcpEvent::Connected { .. } => {
                 if let Some(index) = self.dialled() {
                     self.mark_arrived(index);
                 }
             }
-            NetNote::ConnectFailed { why, .. } => {
+            TcpEvent::ConnectFailed { why, .. } => {
                 if let Some(index) = self.dialled() {
                     self.cannot_connect(index, why, text);
                 }
             }
-            NetNote::Delivered { .. } => {
+            TcpEvent::Delivered { .. } => {
                 let flight = self.run.arrived();
                 if let Some(index) = flight.and_then(|flight| self.sent.get(&flight).copied()) {
                     self.mark_arrived(index);
                 }
             }
-            NetNote::Closed { from, to, how, .. } => {
+            TcpEvent::Closed { from, to, how, .. } => {
                 let shown = how != CloseReason::Fin || !self.filter.condensed;
                 if let Some(line) = text.filter(|_| shown) {
                     let names = self.run.names();
@@ -580,14 +579,14 @@ impl DiagramBuilder {
     }
 
     /// `linked` is the node's [`linked`](crate::run::NodeView::linked) flag before this record.
-    fn on_node(&mut self, node: NodeId, note: NodeNote, linked: bool, text: Option<StoryText>) {
+    fn on_node(&mut self, node: NodeId, note: ServerEvent, linked: bool, text: Option<StoryText>) {
         let Some(line) = text else {
             return;
         };
         let names = self.run.names();
         let who = HostRole::Node(node);
         match note {
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer,
                 command,
                 verdict,
@@ -603,8 +602,8 @@ impl DiagramBuilder {
                 }
                 GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
             },
-            NodeNote::Released { commands: 0 } => {}
-            NodeNote::Released { commands } => {
+            ServerEvent::Released { commands: 0 } => {}
+            ServerEvent::Released { commands } => {
                 let label = format!(
                     "runs {}",
                     format::count(u64::from(commands), "held command")
@@ -612,7 +611,7 @@ impl DiagramBuilder {
                 let who = (who, NoteStyle::Held);
                 self.push_note(StoryKind::Node, None, who, (label, line.words));
             }
-            NodeNote::Role {
+            ServerEvent::Role {
                 role,
                 primary,
                 link,
@@ -627,12 +626,12 @@ impl DiagramBuilder {
                     self.entries[index].routine = first || at_start;
                 }
             }
-            NodeNote::Failover { state, how, .. } => {
+            ServerEvent::Failover { state, how, .. } => {
                 let (label, look) = labels::failover(state, how);
                 let words = (label.to_owned(), line.words);
                 self.push_note(StoryKind::Node, None, (who, look), words);
             }
-            NodeNote::Cluster(what) => {
+            ServerEvent::Cluster(what) => {
                 let label = labels::cluster(names, node, what);
                 let who = (who, NoteStyle::State);
                 let index = self.push_note(StoryKind::Node, None, who, (label, line.words));
@@ -640,18 +639,18 @@ impl DiagramBuilder {
                     self.entries[index].routine = is_routine(node, what);
                 }
             }
-            NodeNote::Repeated { peer, .. } => {
+            ServerEvent::Repeated { peer, .. } => {
                 let of = self.run.client_at(peer).map(Owner::client);
                 let label = "executes a write again".to_owned();
                 let who = (who, NoteStyle::State);
                 self.push_note(StoryKind::Gate, of, who, (label, line.words));
             }
-            NodeNote::Published { .. } | NodeNote::Resync { .. } => {}
-            NodeNote::Process(what) => {
+            ServerEvent::Published { .. } | ServerEvent::Resync { .. } => {}
+            ServerEvent::Process(what) => {
                 let words = (labels::process(what), line.words);
                 self.push_note(StoryKind::Node, None, (who, NoteStyle::State), words);
             }
-            NodeNote::Operator { command, reply, .. } => {
+            ServerEvent::Operator { command, reply, .. } => {
                 let mut label = format!("operator: {}", command.name());
                 if let Reply::Error(kind) = reply {
                     label.push_str(&format!(", -{}", kind.code()));
@@ -665,9 +664,9 @@ impl DiagramBuilder {
         }
     }
 
-    fn on_client(&mut self, client: ClientId, note: ClientNote, text: Option<StoryText>) {
+    fn on_client(&mut self, client: ClientId, note: ClientEvent, text: Option<StoryText>) {
         match note {
-            ClientNote::Hop {
+            ClientEvent::Hop {
                 command,
                 to,
                 hops,
@@ -689,7 +688,7 @@ impl DiagramBuilder {
                     }
                 }
             }
-            ClientNote::Ignored { command, to, .. } => {
+            ClientEvent::Ignored { command, to, .. } => {
                 if let Some(line) = text {
                     let label = format!("ignores redirect to {}", self.run.names().listener(to));
                     let who = (HostRole::Client(client), NoteStyle::State);
@@ -697,7 +696,7 @@ impl DiagramBuilder {
                     self.push_note(StoryKind::Command, of, who, (label, line.words));
                 }
             }
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 outcome,
                 hops,
@@ -709,7 +708,7 @@ impl DiagramBuilder {
                     self.add_command_end((client, command), outcome, (hops, took), words);
                 }
             }
-            ClientNote::SubscriptionLost { .. } => {
+            ClientEvent::SubscriptionLost { .. } => {
                 if let Some(line) = text {
                     let who = (HostRole::Client(client), NoteStyle::State);
                     let label = "loses its subscription".to_owned();
@@ -717,7 +716,9 @@ impl DiagramBuilder {
                     self.push_note(StoryKind::Command, of, who, (label, line.words));
                 }
             }
-            ClientNote::Issued { .. } | ClientNote::Element { .. } | ClientNote::Heard { .. } => {}
+            ClientEvent::Issued { .. }
+            | ClientEvent::Element { .. }
+            | ClientEvent::Heard { .. } => {}
         }
     }
 

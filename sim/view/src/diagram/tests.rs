@@ -3,15 +3,15 @@
 use super::*;
 use crate::StoryFilter;
 use rebound_engine::Duration;
-use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
+use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::client::{
-    ClientEvent as ClientNote, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
+    ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
 };
 use rebound_sim::results::{MODEL, RunReport, Verdict};
 use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink};
 use rebound_sim::valkey::{
     AddressBook, Behaviour, Command, CommandKind, Message, NodeId, Redirect, RedirectKind,
-    ReplicationStatus, Reply, Request, ServerEvent as NodeNote, Tag, WriteId,
+    ReplicationStatus, Reply, Request, ServerEvent, Tag, WriteId,
 };
 
 const OLD: HostId = HostId(0);
@@ -91,7 +91,7 @@ impl Fixture {
 
     fn deliver(&mut self, conn: ConnId, (from, to): (HostId, HostId), message: Message) {
         let sent_at = self.send(conn, (from, to), message);
-        self.record(Event::Net(NetNote::Delivered {
+        self.record(Event::Net(TcpEvent::Delivered {
             conn,
             from,
             to,
@@ -103,7 +103,7 @@ impl Fixture {
     fn issue(&mut self, command: u32) {
         self.record(Event::Client(
             CLIENT,
-            ClientNote::Issued {
+            ClientEvent::Issued {
                 command,
                 kind: CommandKind::Set,
                 writes: WriteRange {
@@ -128,7 +128,7 @@ impl Fixture {
         self.deliver(conn(from.0), (from, APP), reply);
         self.record(Event::Client(
             CLIENT,
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 kind: CommandKind::Set,
                 outcome: CommandOutcome::Served,
@@ -157,7 +157,7 @@ impl Fixture {
         self.deliver(conn(from.0), (from, APP), message);
         self.record(Event::Client(
             CLIENT,
-            ClientNote::Hop {
+            ClientEvent::Hop {
                 command,
                 kind: CommandKind::Set,
                 from: NodeId(from.0 as u16),
@@ -269,7 +269,7 @@ fn undelivered_messages_are_shown_as_lost() {
     let rows = drawn(|fixture| {
         fixture.issue(0);
         fixture.send(conn(0), (APP, OLD), set(0));
-        fixture.record(Event::Net(NetNote::Closed {
+        fixture.record(Event::Net(TcpEvent::Closed {
             conn: conn(0),
             from: APP,
             to: OLD,
@@ -294,9 +294,12 @@ fn a_slow_message_has_a_departure_and_an_arrival_row() {
     let rows = drawn(|fixture| {
         fixture.issue(0);
         let sent_at = fixture.send(conn(0), (APP, OLD), set(0));
-        fixture.record(Event::Node(NodeId(1), NodeNote::Released { commands: 2 }));
+        fixture.record(Event::Node(
+            NodeId(1),
+            ServerEvent::Released { commands: 2 },
+        ));
         fixture.at = Time(400_000_000);
-        fixture.record(Event::Net(NetNote::Delivered {
+        fixture.record(Event::Net(TcpEvent::Delivered {
             conn: conn(0),
             from: APP,
             to: OLD,

@@ -27,12 +27,12 @@ use std::sync::{Arc, OnceLock};
 use cluster::PeerDecision;
 use network::NetworkView;
 use rebound_engine::{Duration, Time};
-use rebound_net::{ConnId, HostId, TcpEvent as NetNote};
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
+use rebound_net::{ConnId, HostId, TcpEvent};
+use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::scenario::{HostRole, Names, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sending};
 use rebound_sim::valkey::{
-    Behaviour, CommandKind, GateVerdict, Message, NodeId, Reply, ServerEvent as NodeNote,
+    Behaviour, CommandKind, GateVerdict, Message, NodeId, Reply, ServerEvent,
 };
 
 /// A command counts as stalled after this long without progress.
@@ -247,16 +247,16 @@ impl RunState {
         }
     }
 
-    fn net(&mut self, note: &NetNote<Message>) {
+    fn net(&mut self, note: &TcpEvent<Message>) {
         match *note {
-            NetNote::Dialled { conn, from, to } => {
+            TcpEvent::Dialled { conn, from, to } => {
                 self.links.dial = Some(self.network.dial(conn, from, to));
                 if let Some(client) = self.client_mut_at(from) {
                     client.on_dial(to);
                     self.mark_client_changed(from);
                 }
             }
-            NetNote::Connected { conn, from, .. } => {
+            TcpEvent::Connected { conn, from, .. } => {
                 if let Some(connection) = self.network.connect(conn, from) {
                     self.links.dial = Some(connection.dial);
                     if let Some(client) = self.client_mut_at(from) {
@@ -265,7 +265,7 @@ impl RunState {
                 }
                 self.mark_client_changed(from);
             }
-            NetNote::ConnectFailed { from, to, .. } => {
+            TcpEvent::ConnectFailed { from, to, .. } => {
                 if let Some(connection) = self.network.fail(from, to) {
                     self.links.dial = Some(connection.dial);
                     if let Some(client) = self.client_mut_at(from) {
@@ -274,8 +274,8 @@ impl RunState {
                 }
                 self.mark_client_changed(from);
             }
-            NetNote::Closed { conn, from, to, .. } => self.closed(conn, from, to),
-            NetNote::Delivered {
+            TcpEvent::Closed { conn, from, to, .. } => self.closed(conn, from, to),
+            TcpEvent::Delivered {
                 conn,
                 from,
                 to,
@@ -356,10 +356,10 @@ impl RunState {
         }
     }
 
-    fn on_node(&mut self, node: NodeId, note: NodeNote) {
+    fn on_node(&mut self, node: NodeId, note: ServerEvent) {
         let own = &mut self.nodes[usize::from(node.0)];
         let changed = match note {
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer,
                 number,
                 command,
@@ -370,11 +370,11 @@ impl RunState {
                 self.on_gate(peer, number, node, command, verdict);
                 changed
             }
-            NodeNote::Released { .. } => {
+            ServerEvent::Released { .. } => {
                 own.on_release();
                 true
             }
-            NodeNote::Role {
+            ServerEvent::Role {
                 role,
                 primary,
                 link,
@@ -391,11 +391,11 @@ impl RunState {
                 own.membership.update_claim(claim);
                 true
             }
-            NodeNote::Failover { state, target, .. } => {
+            ServerEvent::Failover { state, target, .. } => {
                 own.on_failover(state, target);
                 true
             }
-            NodeNote::Cluster(what) => {
+            ServerEvent::Cluster(what) => {
                 let changed = own.membership.on_event(node, what);
                 if let Some((other, decision)) = PeerDecision::of(what) {
                     let other_node = &mut self.nodes[usize::from(other.0)];
@@ -405,11 +405,11 @@ impl RunState {
                 }
                 changed
             }
-            NodeNote::Repeated { .. } | NodeNote::Published { .. } | NodeNote::Resync { .. } => {
-                false
-            }
-            NodeNote::Process(what) => own.on_process_event(what),
-            NodeNote::Operator { claim, .. } => own.membership.update_claim(claim),
+            ServerEvent::Repeated { .. }
+            | ServerEvent::Published { .. }
+            | ServerEvent::Resync { .. } => false,
+            ServerEvent::Process(what) => own.on_process_event(what),
+            ServerEvent::Operator { claim, .. } => own.membership.update_claim(claim),
         };
         if changed {
             self.mark_changed(ChangedHost::Node(node));
@@ -439,12 +439,12 @@ impl RunState {
         self.mark_client_changed(peer);
     }
 
-    fn on_client(&mut self, client: ClientId, note: ClientNote) {
+    fn on_client(&mut self, client: ClientId, note: ClientEvent) {
         let at = self.at;
         let own = &mut self.clients[client.0 as usize];
         match note {
-            ClientNote::Issued { command, kind, .. } => own.on_issue(command, kind, at),
-            ClientNote::Hop {
+            ClientEvent::Issued { command, kind, .. } => own.on_issue(command, kind, at),
+            ClientEvent::Hop {
                 command,
                 from,
                 to,
@@ -457,20 +457,20 @@ impl RunState {
                 self.links.redirect =
                     command.and_then(|command| command.on_hop(at, (from, to), hops, bounce));
             }
-            ClientNote::Ignored { command, from, .. } => {
+            ClientEvent::Ignored { command, from, .. } => {
                 if let Some(command) = own.command_mut(command) {
                     command.on_ignored_redirect(at, from);
                 }
             }
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command, outcome, ..
             } => {
                 own.on_end(command, outcome);
                 self.links.ended = Some((client, command));
             }
-            ClientNote::Element { .. }
-            | ClientNote::Heard { .. }
-            | ClientNote::SubscriptionLost { .. } => return,
+            ClientEvent::Element { .. }
+            | ClientEvent::Heard { .. }
+            | ClientEvent::SubscriptionLost { .. } => return,
         }
         self.mark_changed(ChangedHost::Client(client));
     }

@@ -4,13 +4,11 @@ use std::sync::Arc;
 
 use super::*;
 use rebound_net::CloseReason;
-use rebound_sim::client::{
-    ClientEvent as ClientNote, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
-};
+use rebound_sim::client::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
     Addr, ClusterEvent, CommandKind, FailoverState, Gate, GateVerdict, Redirect, RedirectKind,
-    ReplicationStatus, Request, ServerEvent as NodeNote, Tag, WriteId,
+    ReplicationStatus, Request, ServerEvent, Tag, WriteId,
 };
 use rebound_sim::world::Runner;
 
@@ -44,7 +42,7 @@ fn between_demotion_and_promotion_both_are_replicas() {
     let plan = plan("handover-slow.json");
     let records = trace(&plan, plan.behaviour, 1);
     let run = after(&plan, &records, |event| {
-        matches!(event, Event::Client(_, ClientNote::Hop { hops: 4, .. }))
+        matches!(event, Event::Client(_, ClientEvent::Hop { hops: 4, .. }))
     });
     let old = run.node_state(NodeId(0));
     let new = run.node_state(NodeId(1));
@@ -83,7 +81,7 @@ fn all_is_quiet_at_the_end() {
     assert!(report.clients.iter().all(|client| client.open.is_empty()));
     let served: u64 = report.clients.iter().map(|client| client.served).sum();
     let ended =
-        |record: &&Record| matches!(record.event, Event::Client(_, ClientNote::Ended { .. }));
+        |record: &&Record| matches!(record.event, Event::Client(_, ClientEvent::Ended { .. }));
     assert_eq!(served, records.iter().filter(ended).count() as u64);
 }
 
@@ -98,13 +96,13 @@ fn postponed_commands_are_counted_until_they_are_released() {
         run.observe(record);
         let old = run.node_state(NodeId(0));
         most = most.max(old.postponed);
-        if matches!(record.event, Event::Node(node, NodeNote::Released { .. }) if node == NodeId(0))
+        if matches!(record.event, Event::Node(node, ServerEvent::Released { .. }) if node == NodeId(0))
         {
             assert_eq!(old.postponed, 0);
         }
         if let Event::Node(
             NodeId(0),
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 verdict: GateVerdict::Postponed(gate),
                 ..
             },
@@ -180,7 +178,7 @@ fn play(run: &mut RunState, events: &[Event]) {
 fn issued(command: u32) -> Event {
     Event::Client(
         ClientId(0),
-        ClientNote::Issued {
+        ClientEvent::Issued {
             command,
             kind: CommandKind::Get,
             writes: WriteRange {
@@ -196,7 +194,7 @@ fn issued(command: u32) -> Event {
 fn gate(node: u16, command: u32, verdict: GateVerdict) -> Event {
     Event::Node(
         NodeId(node),
-        NodeNote::Gate {
+        ServerEvent::Gate {
             peer: APP,
             number: Some(command),
             command: CommandKind::Get,
@@ -219,7 +217,7 @@ fn redirect(command: u32) -> Message {
 }
 
 fn arrives(message: Message) -> Event {
-    Event::Net(NetNote::Delivered {
+    Event::Net(TcpEvent::Delivered {
         conn: CONN,
         from: OLD,
         to: APP,
@@ -231,7 +229,7 @@ fn arrives(message: Message) -> Event {
 fn hop(command: u32) -> Event {
     Event::Client(
         ClientId(0),
-        ClientNote::Hop {
+        ClientEvent::Hop {
             command,
             kind: CommandKind::Get,
             from: NodeId(0),
@@ -275,7 +273,7 @@ fn each_pipelined_command_has_its_own_decision_and_redirect() {
 fn closing_a_connection_discards_pending_decisions() {
     let mut run = small();
     play(&mut run, &[issued(7), gate(0, 7, GateVerdict::Passed)]);
-    let closed = NetNote::Closed {
+    let closed = TcpEvent::Closed {
         conn: CONN,
         from: OLD,
         to: APP,
@@ -337,7 +335,7 @@ fn a_command_is_there_until_the_record_after_its_end() {
     let mut run = small();
     let ended = Event::Client(
         ClientId(0),
-        ClientNote::Ended {
+        ClientEvent::Ended {
             command: 7,
             kind: CommandKind::Get,
             outcome: CommandOutcome::TimedOut,
@@ -387,7 +385,7 @@ fn a_dead_node_holds_no_failure_flags() {
     let plan = plan("cluster-partition.json");
     let records = trace(&plan, plan.behaviour, 1);
     let (a, b) = (NodeId(0), NodeId(1));
-    let flags_peer = |event: &Event| matches!(event, Event::Node(node, NodeNote::Cluster(ClusterEvent::PossiblyFailing { peer })) if (*node, *peer) == (a, b));
+    let flags_peer = |event: &Event| matches!(event, Event::Node(node, ServerEvent::Cluster(ClusterEvent::PossiblyFailing { peer })) if (*node, *peer) == (a, b));
     let mut run = after(&plan, &records, flags_peer);
     let failing_for = |run: &RunState| {
         let cluster = run.node_state(b).cluster.expect("it is in a cluster");

@@ -1,15 +1,15 @@
 //! Story sentences for client events.
 
 use crate::format::{self, Describe, TextWriter, append};
-use rebound_sim::client::ClientEvent as ClientNote;
+use rebound_sim::client::ClientEvent;
 
 /// The sentence after the client's name.
-impl Describe for ClientNote {
+impl Describe for ClientEvent {
     fn append_to(self, text: &mut TextWriter<'_>) {
         let names = text.names;
         match self {
-            ClientNote::Heard { .. } => append!(text, "receives a message"),
-            ClientNote::SubscriptionLost { channel, again } => {
+            ClientEvent::Heard { .. } => append!(text, "receives a message"),
+            ClientEvent::SubscriptionLost { channel, again } => {
                 let then = match again {
                     true => "its library subscribes again",
                     false if names.visit().is_some() => "it does not resubscribe",
@@ -18,10 +18,10 @@ impl Describe for ClientNote {
                 append!(text, "has lost its subscription to channel ");
                 append!(text, names.channel(channel), "; ", then);
             }
-            ClientNote::Issued { command, kind, .. } => {
+            ClientEvent::Issued { command, kind, .. } => {
                 append!(text, "issues ", kind.name(), " #", command)
             }
-            ClientNote::Element {
+            ClientEvent::Element {
                 command,
                 from,
                 key,
@@ -31,7 +31,7 @@ impl Describe for ClientNote {
                 append!(text, "receives from ", names.listener(from), ", for MGET #");
                 append!(text, command, ": key ", key, " has ", format::value(value));
             }
-            ClientNote::Hop {
+            ClientEvent::Hop {
                 command,
                 kind,
                 from,
@@ -54,7 +54,7 @@ impl Describe for ClientNote {
                     append!(text, " from ", from, " to ", to);
                 }
             }
-            ClientNote::Ignored {
+            ClientEvent::Ignored {
                 command,
                 kind,
                 from,
@@ -76,7 +76,7 @@ impl Describe for ClientNote {
                 );
                 append!(text, words);
             }
-            ClientNote::Ended {
+            ClientEvent::Ended {
                 command,
                 kind,
                 outcome,

@@ -13,11 +13,11 @@ use super::{StoryKind, StoryLine};
 use crate::format;
 use crate::run::{AttemptKind, RunState};
 use rebound_engine::{Duration, Time};
-use rebound_net::{CloseReason, TcpEvent as NetNote};
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_net::{CloseReason, TcpEvent};
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::scenario::Names;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, ServerEvent as NodeNote};
+use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, ServerEvent};
 
 /// The number of redirects at the start of a chain that stories and diagrams show individually.
 pub(crate) const REDIRECTS_SHOWN: u32 = 4;
@@ -75,12 +75,12 @@ pub(super) struct Condenser {
 impl Condenser {
     pub(super) fn action(&mut self, record: &Record, run: &RunState) -> RecordAction {
         match record.event {
-            Event::Client(client, ClientNote::Issued { command, .. }) => {
+            Event::Client(client, ClientEvent::Issued { command, .. }) => {
                 RecordAction::Defer(client, command)
             }
             Event::Client(
                 client,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     command,
                     kind,
                     outcome: CommandOutcome::Served,
@@ -93,7 +93,7 @@ impl Condenser {
             }
             Event::Client(
                 client,
-                ClientNote::Hop {
+                ClientEvent::Hop {
                     command,
                     from,
                     to,
@@ -104,7 +104,7 @@ impl Condenser {
             ) if hops > REDIRECTS_SHOWN => RecordAction::CountRedirect(client, command, from, to),
             Event::Node(
                 _,
-                NodeNote::Gate {
+                ServerEvent::Gate {
                     peer,
                     command,
                     verdict,
@@ -115,14 +115,14 @@ impl Condenser {
                 None if verdict == GateVerdict::Passed => RecordAction::Omit,
                 None => RecordAction::Show,
             },
-            Event::Net(NetNote::Dialled { from, .. } | NetNote::Connected { from, .. }) => {
+            Event::Net(TcpEvent::Dialled { from, .. } | TcpEvent::Connected { from, .. }) => {
                 if self.in_chain(run.client_at(from)) {
                     RecordAction::Omit
                 } else {
                     RecordAction::Show
                 }
             }
-            Event::Net(NetNote::Closed {
+            Event::Net(TcpEvent::Closed {
                 from,
                 how: CloseReason::Fin,
                 ..
@@ -130,28 +130,30 @@ impl Condenser {
                 Some(client) if run.stalled(client).is_none() => RecordAction::Omit,
                 Some(_) | None => RecordAction::Show,
             },
-            Event::Client(_, ClientNote::Element { .. } | ClientNote::Heard { .. })
-            | Event::Node(_, NodeNote::Published { .. }) => RecordAction::Omit,
+            Event::Client(_, ClientEvent::Element { .. } | ClientEvent::Heard { .. })
+            | Event::Node(_, ServerEvent::Published { .. }) => RecordAction::Omit,
             Event::Client(
                 _,
-                ClientNote::Ended { .. }
-                | ClientNote::Hop { .. }
-                | ClientNote::Ignored { .. }
-                | ClientNote::SubscriptionLost { .. },
+                ClientEvent::Ended { .. }
+                | ClientEvent::Hop { .. }
+                | ClientEvent::Ignored { .. }
+                | ClientEvent::SubscriptionLost { .. },
             )
             | Event::Net(
-                NetNote::ConnectFailed { .. } | NetNote::Delivered { .. } | NetNote::Closed { .. },
+                TcpEvent::ConnectFailed { .. }
+                | TcpEvent::Delivered { .. }
+                | TcpEvent::Closed { .. },
             )
             | Event::Node(
                 _,
-                NodeNote::Released { .. }
-                | NodeNote::Role { .. }
-                | NodeNote::Failover { .. }
-                | NodeNote::Cluster(_)
-                | NodeNote::Repeated { .. }
-                | NodeNote::Resync { .. }
-                | NodeNote::Process(_)
-                | NodeNote::Operator { .. },
+                ServerEvent::Released { .. }
+                | ServerEvent::Role { .. }
+                | ServerEvent::Failover { .. }
+                | ServerEvent::Cluster(_)
+                | ServerEvent::Repeated { .. }
+                | ServerEvent::Resync { .. }
+                | ServerEvent::Process(_)
+                | ServerEvent::Operator { .. },
             )
             | Event::Sentinel { .. }
             | Event::Fault { .. } => RecordAction::Show,

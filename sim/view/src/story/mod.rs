@@ -20,12 +20,12 @@ use crate::run::RunState;
 pub(crate) use condense::REDIRECTS_SHOWN;
 use condense::{Condenser, RecordAction};
 use rebound_engine::Time;
-use rebound_net::{HostId, TcpEvent as NetNote};
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
+use rebound_net::{HostId, TcpEvent};
+use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::scenario::{HostRole, Names, escape};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{NodeId, ServerEvent as NodeNote};
+use rebound_sim::valkey::{NodeId, ServerEvent};
 use sentences::SentenceWriter;
 pub(crate) use sentences::is_handshake;
 pub use sink::{LineSink, StorySink};
@@ -238,7 +238,7 @@ impl Story {
             (true, true) => self.condensed(run, record, &scope, filter),
             (false, _) => self.flush_redirects(run, &record.event),
         };
-        if let Event::Client(client, ClientNote::Ended { command, .. }) = record.event {
+        if let Event::Client(client, ClientEvent::Ended { command, .. }) = record.event {
             self.condenser.forget(client, command);
         }
         lines
@@ -297,7 +297,7 @@ impl Story {
 
     /// Flushes the folded redirects of a command whose end is filtered out.
     fn flush_redirects(&mut self, run: &RunState, event: &Event) -> Vec<StoryLine> {
-        if let Event::Client(client, ClientNote::Ended { command, .. }) = *event
+        if let Event::Client(client, ClientEvent::Ended { command, .. }) = *event
             && self.condenser.has_unreported_redirects(client, command)
         {
             self.finish(run)
@@ -339,7 +339,7 @@ impl Story {
         }
         let mut lines = self.finish(run);
         lines.push(new_line(run, record, scope, true));
-        if let Event::Client(client, ClientNote::Hop { command, hops, .. }) = record.event {
+        if let Event::Client(client, ClientEvent::Hop { command, hops, .. }) = record.event {
             self.condenser.begin_chain(client, command, hops);
         }
         lines
@@ -359,14 +359,14 @@ fn scope(names: Names<'_>, event: &Event) -> EventScope {
     let scope = |kind, who, other| EventScope { kind, who, other };
     match *event {
         Event::Net(
-            NetNote::Dialled { from, to, .. }
-            | NetNote::Connected { from, to, .. }
-            | NetNote::ConnectFailed { from, to, .. },
+            TcpEvent::Dialled { from, to, .. }
+            | TcpEvent::Connected { from, to, .. }
+            | TcpEvent::ConnectFailed { from, to, .. },
         ) => scope(StoryKind::Connection, from, Some(to)),
-        Event::Net(NetNote::Closed { from, to, .. }) => {
+        Event::Net(TcpEvent::Closed { from, to, .. }) => {
             scope(StoryKind::Connection, to, Some(from))
         }
-        Event::Net(NetNote::Delivered {
+        Event::Net(TcpEvent::Delivered {
             from, to, message, ..
         }) => {
             let kind = if is_node(from) && is_node(to) && is_handshake(message) {
@@ -378,22 +378,22 @@ fn scope(names: Names<'_>, event: &Event) -> EventScope {
         }
         Event::Node(
             node,
-            NodeNote::Gate { peer, .. }
-            | NodeNote::Repeated { peer, .. }
-            | NodeNote::Published { peer, .. },
+            ServerEvent::Gate { peer, .. }
+            | ServerEvent::Repeated { peer, .. }
+            | ServerEvent::Published { peer, .. },
         ) => scope(StoryKind::Gate, node_host(node), Some(peer)),
-        Event::Node(node, NodeNote::Resync { peer, .. }) => {
+        Event::Node(node, ServerEvent::Resync { peer, .. }) => {
             scope(StoryKind::Node, node_host(node), Some(peer))
         }
         Event::Node(
             node,
-            NodeNote::Released { .. }
-            | NodeNote::Role { .. }
-            | NodeNote::Failover { .. }
-            | NodeNote::Cluster(_)
-            | NodeNote::Process(_),
+            ServerEvent::Released { .. }
+            | ServerEvent::Role { .. }
+            | ServerEvent::Failover { .. }
+            | ServerEvent::Cluster(_)
+            | ServerEvent::Process(_),
         ) => scope(StoryKind::Node, node_host(node), None),
-        Event::Node(node, NodeNote::Operator { .. }) => {
+        Event::Node(node, ServerEvent::Operator { .. }) => {
             scope(StoryKind::Operator, node_host(node), None)
         }
         Event::Sentinel {
@@ -409,19 +409,20 @@ fn scope(names: Names<'_>, event: &Event) -> EventScope {
         }
         Event::Client(
             client,
-            ClientNote::Issued { .. }
-            | ClientNote::Element { .. }
-            | ClientNote::Ended { .. }
-            | ClientNote::Heard { .. }
-            | ClientNote::SubscriptionLost { .. },
+            ClientEvent::Issued { .. }
+            | ClientEvent::Element { .. }
+            | ClientEvent::Ended { .. }
+            | ClientEvent::Heard { .. }
+            | ClientEvent::SubscriptionLost { .. },
         ) => scope(StoryKind::Command, client_host(client), None),
-        Event::Client(client, ClientNote::Hop { from, .. } | ClientNote::Ignored { from, .. }) => {
-            scope(
-                StoryKind::Command,
-                client_host(client),
-                Some(node_host(from)),
-            )
-        }
+        Event::Client(
+            client,
+            ClientEvent::Hop { from, .. } | ClientEvent::Ignored { from, .. },
+        ) => scope(
+            StoryKind::Command,
+            client_host(client),
+            Some(node_host(from)),
+        ),
         Event::Fault { from, to, .. } => scope(StoryKind::Fault, from, (from != to).then_some(to)),
     }
 }
@@ -467,23 +468,23 @@ fn write_line(
     (line.command, line.bounce) = match record.event {
         Event::Client(
             _,
-            ClientNote::Issued { command, .. }
-            | ClientNote::Ignored { command, .. }
-            | ClientNote::Element { command, .. }
-            | ClientNote::Ended { command, .. },
+            ClientEvent::Issued { command, .. }
+            | ClientEvent::Ignored { command, .. }
+            | ClientEvent::Element { command, .. }
+            | ClientEvent::Ended { command, .. },
         ) => (Some(command), false),
         Event::Client(
             _,
-            ClientNote::Hop {
+            ClientEvent::Hop {
                 command, bounce, ..
             },
         ) => (Some(command), bounce),
-        Event::Node(_, NodeNote::Gate { .. }) => {
+        Event::Node(_, ServerEvent::Gate { .. }) => {
             (run.attempt().map(|attempt| attempt.number), false)
         }
         Event::Net(_)
         | Event::Node(..)
-        | Event::Client(_, ClientNote::Heard { .. } | ClientNote::SubscriptionLost { .. })
+        | Event::Client(_, ClientEvent::Heard { .. } | ClientEvent::SubscriptionLost { .. })
         | Event::Sentinel { .. }
         | Event::Fault { .. } => (None, false),
     };

@@ -4,12 +4,12 @@ use super::{cluster, process};
 use crate::format::{self, BeliefText, Describe, RoleText, TextWriter, append};
 use crate::run::{AttemptKind, GateAttempt, NodeView, RoleStatus, RunState};
 use rebound_engine::{Duration, Time};
-use rebound_net::{HostId, TcpEvent as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::scenario::{Action, Names, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{
     Behaviour, Command, CommandKind, ErrorKind, FailoverState, Flags, Gate, GateVerdict, Message,
-    NodeId, ReplOp, ReplicationStatus, Reply, Role, ServerEvent as NodeNote,
+    NodeId, ReplOp, ReplicationStatus, Reply, Role, ServerEvent,
 };
 
 /// A condensed story mentions a latency only from this value up.
@@ -45,18 +45,18 @@ impl SentenceWriter<'_> {
         }
     }
 
-    fn append_net(&self, at: Time, note: &NetNote<Message>, text: &mut TextWriter<'_>) {
+    fn append_net(&self, at: Time, note: &TcpEvent<Message>, text: &mut TextWriter<'_>) {
         let host = |host| self.run.host_name(host);
         match *note {
-            NetNote::Dialled { from, to, .. } => {
+            TcpEvent::Dialled { from, to, .. } => {
                 append!(text, "dials ", host(to), self.stall_remark(from, at))
             }
-            NetNote::Connected { to, .. } => append!(text, "is connected to ", host(to)),
-            NetNote::ConnectFailed { to, why, .. } => {
+            TcpEvent::Connected { to, .. } => append!(text, "is connected to ", host(to)),
+            TcpEvent::ConnectFailed { to, why, .. } => {
                 let why = format::connect_failure(why);
                 append!(text, "cannot connect to ", host(to), ": ", why);
             }
-            NetNote::Closed { from, how, .. } => {
+            TcpEvent::Closed { from, how, .. } => {
                 append!(text, "learns that its connection with ", host(from));
                 append!(
                     text,
@@ -65,7 +65,7 @@ impl SentenceWriter<'_> {
                     self.stall_remark(from, at)
                 );
             }
-            NetNote::Delivered {
+            TcpEvent::Delivered {
                 from,
                 sent_at,
                 message,
@@ -80,10 +80,10 @@ impl SentenceWriter<'_> {
         }
     }
 
-    fn append_node(&self, node: NodeId, note: &NodeNote, text: &mut TextWriter<'_>) {
+    fn append_node(&self, node: NodeId, note: &ServerEvent, text: &mut TextWriter<'_>) {
         let (names, host) = (self.names, |host| self.run.host_name(host));
         match *note {
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer,
                 command,
                 verdict,
@@ -93,22 +93,22 @@ impl SentenceWriter<'_> {
                 self.attempt(command.name(), host(peer), text);
                 self.gate(node, command, verdict, belief, text);
             }
-            NodeNote::Released { commands, .. } => {
+            ServerEvent::Released { commands, .. } => {
                 let commands = format::count(u64::from(commands), "postponed command");
                 append!(text, "retries ", commands);
             }
-            NodeNote::Role { replid, offset, .. } => {
+            ServerEvent::Role { replid, offset, .. } => {
                 append!(text, self.role(node), " (", format::replid(replid));
                 append!(text, ", offset ", offset, ")", self.primaries(node));
             }
-            NodeNote::Failover {
+            ServerEvent::Failover {
                 state, target, how, ..
             } => append!(text, format::failover(names, state, target, how)),
-            NodeNote::Repeated { peer, .. } => {
+            ServerEvent::Repeated { peer, .. } => {
                 append!(text, "executes a write from ", host(peer));
                 append!(text, " again: its dataset already contains it");
             }
-            NodeNote::Published { peer, channel, .. } => {
+            ServerEvent::Published { peer, channel, .. } => {
                 append!(
                     text,
                     "publishes a message on channel ",
@@ -116,13 +116,13 @@ impl SentenceWriter<'_> {
                 );
                 append!(text, " from ", host(peer));
             }
-            NodeNote::Resync { peer, how } => match how.why_full() {
+            ServerEvent::Resync { peer, how } => match how.why_full() {
                 None => append!(text, "accepts a partial resync from ", host(peer)),
                 Some(why) => append!(text, "starts a full resync of ", host(peer), ": ", why),
             },
-            NodeNote::Cluster(what) => append!(text, cluster::event(names, node, what)),
-            NodeNote::Process(what) => append!(text, process::event(names, what)),
-            NodeNote::Operator { command, reply, .. } => {
+            ServerEvent::Cluster(what) => append!(text, cluster::event(names, node, what)),
+            ServerEvent::Process(what) => append!(text, process::event(names, what)),
+            ServerEvent::Operator { command, reply, .. } => {
                 let full = operator_command(self.run.plan(), node, command);
                 let full = full.map_or(command.name().to_owned(), |full| full.describe(names));
                 append!(text, "answers the operator's ", full, ": ", reply);

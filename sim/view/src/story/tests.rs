@@ -4,14 +4,12 @@ use std::sync::Arc;
 
 use super::*;
 use rebound_engine::Duration;
-use rebound_net::{CloseReason, ConnId, TcpEvent as NetNote};
-use rebound_sim::client::{
-    ClientEvent as ClientNote, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
-};
+use rebound_net::{CloseReason, ConnId, TcpEvent};
+use rebound_sim::client::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_sim::valkey::{
     Addr, Behaviour, Command, CommandKind, ErrorKind, FailoverEnd, FailoverState, Gate,
     GateVerdict, LinkState, Message, RedirectKind, ReplId, ReplicationStatus, Reply, Request, Role,
-    ServerEvent as NodeNote, Tag, WriteId,
+    ServerEvent, Tag, WriteId,
 };
 
 const OLD: NodeId = NodeId(0);
@@ -85,7 +83,7 @@ fn gate(
 ) -> Event {
     Event::Node(
         node,
-        NodeNote::Gate {
+        ServerEvent::Gate {
             peer: APP_HOST,
             number: Some(number),
             command,
@@ -98,7 +96,7 @@ fn gate(
 fn role(node: NodeId, role: Role, primary: Option<Addr>, link: LinkState) -> Event {
     Event::Node(
         node,
-        NodeNote::Role {
+        ServerEvent::Role {
             role,
             primary,
             link,
@@ -117,7 +115,7 @@ const NO_WRITES: WriteRange = WriteRange {
 fn issued(command: u32, kind: CommandKind) -> Event {
     Event::Client(
         APP,
-        ClientNote::Issued {
+        ClientEvent::Issued {
             command,
             kind,
             writes: NO_WRITES,
@@ -130,7 +128,7 @@ fn issued(command: u32, kind: CommandKind) -> Event {
 fn ended(command: u32, kind: CommandKind, hops: u32, outcome: CommandOutcome) -> Event {
     Event::Client(
         APP,
-        ClientNote::Ended {
+        ClientEvent::Ended {
             command,
             kind,
             outcome,
@@ -150,7 +148,7 @@ fn hop(hops: u32) -> Event {
     let from = if hops % 2 == 1 { OLD } else { NEW };
     Event::Client(
         APP,
-        ClientNote::Hop {
+        ClientEvent::Hop {
             command: 0,
             kind: CommandKind::Set,
             from,
@@ -175,7 +173,7 @@ fn a_failover_says_what_each_node_is() {
     let failover = |state, how| {
         Event::Node(
             OLD,
-            NodeNote::Failover {
+            ServerEvent::Failover {
                 state,
                 target: Some(Addr(1)),
                 how,
@@ -187,7 +185,7 @@ fn a_failover_says_what_each_node_is() {
         failover(FailoverState::WaitForSync, FailoverEnd::Underway),
         Event::Node(
             OLD,
-            NodeNote::Operator {
+            ServerEvent::Operator {
                 command: CommandKind::Failover,
                 reply: Reply::Ok,
                 claim: None,
@@ -255,7 +253,7 @@ fn long_runs_of_redirects_become_a_line() {
     for number in 1..=1_500 {
         events.push(gate(OLD, (0, CommandKind::Set), redirected, handing_over()));
         events.push(hop(number));
-        events.push(Event::Net(NetNote::Dialled {
+        events.push(Event::Net(TcpEvent::Dialled {
             conn: CONN,
             from: APP_HOST,
             to: NEW_HOST,
@@ -337,7 +335,7 @@ fn a_slow_command_is_not_folded() {
         story_of(&events),
         ["app/0 … 4 commands served within 7ms until 0.008000s"]
     );
-    let Event::Client(_, ClientNote::Ended { took, .. }) = &mut end else {
+    let Event::Client(_, ClientEvent::Ended { took, .. }) = &mut end else {
         panic!("it has ended");
     };
     *took = Duration::secs(30);
@@ -363,7 +361,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
         reply,
     };
     let delivered = |from, to, message| {
-        Event::Net(NetNote::Delivered {
+        Event::Net(TcpEvent::Delivered {
             conn: CONN,
             from,
             to,
@@ -374,7 +372,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
     let looked_at = |command| {
         Event::Node(
             OLD,
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer: NEW_HOST,
                 number: None,
                 command,
@@ -424,7 +422,7 @@ fn operator_commands_are_shown_with_their_replies() {
     let looked_at = |command, verdict| {
         Event::Node(
             OLD,
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer: HostId(u32::MAX),
                 number: None,
                 command,
@@ -437,7 +435,7 @@ fn operator_commands_are_shown_with_their_replies() {
         looked_at(CommandKind::ReplicaOf, GateVerdict::Passed),
         Event::Node(
             OLD,
-            NodeNote::Operator {
+            ServerEvent::Operator {
                 command: CommandKind::ReplicaOf,
                 reply: Reply::Ok,
                 claim: None,
@@ -467,12 +465,12 @@ fn a_reconnect_names_the_stalled_command() {
         at: Time(ms * 1_000_000),
         event,
     };
-    let dialled = Event::Net(NetNote::Dialled {
+    let dialled = Event::Net(TcpEvent::Dialled {
         conn: CONN,
         from: APP_HOST,
         to: OLD_HOST,
     });
-    let closed = Event::Net(NetNote::Closed {
+    let closed = Event::Net(TcpEvent::Closed {
         conn: CONN,
         from: APP_HOST,
         to: OLD_HOST,
@@ -540,7 +538,7 @@ fn postponed_commands_are_followed() {
             postponed(Gate::ClientPause),
             waiting,
         ),
-        Event::Node(OLD, NodeNote::Released { commands: 1 }),
+        Event::Node(OLD, ServerEvent::Released { commands: 1 }),
         gate(
             OLD,
             (0, CommandKind::Set),

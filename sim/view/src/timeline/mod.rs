@@ -26,9 +26,9 @@ use crate::run::{ChangedHost, RunState};
 use crate::story::{self, StoryKind, is_handshake};
 use bands::BandTracker;
 use rebound_engine::Time;
-use rebound_net::{HostId, TcpEvent as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::check::PrimaryTracker;
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId, CommandOutcome};
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::sentinel::SentinelId;
@@ -268,7 +268,7 @@ impl TimelineBuilder {
         let mut progress = CommandProgress::Other;
         let mut decided_by = self.run.decided_by().and_then(|record| self.row(record));
         match record.event {
-            Event::Net(NetNote::Delivered {
+            Event::Net(TcpEvent::Delivered {
                 from,
                 to,
                 sent_at,
@@ -278,17 +278,17 @@ impl TimelineBuilder {
                 class = self.class(from, to, message);
                 took = record.at.since(sent_at).as_nanos();
             }
-            Event::Client(_, ClientNote::Hop { hops, bounce, .. }) => {
+            Event::Client(_, ClientEvent::Hop { hops, bounce, .. }) => {
                 let redirect = self.run.redirect();
                 if let Some(arrow) = redirect.and_then(|redirect| self.row(redirect.record)) {
                     self.events.mark_hop(arrow, hops, bounce);
                     decided_by = Some(arrow);
                 }
             }
-            Event::Client(_, ClientNote::Issued { .. }) => progress = CommandProgress::Issued,
+            Event::Client(_, ClientEvent::Issued { .. }) => progress = CommandProgress::Issued,
             Event::Client(
                 _,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     kind,
                     outcome,
                     took: whole,
@@ -330,7 +330,7 @@ impl TimelineBuilder {
             decided_by,
             text: self.texts.intern_template(&line.words),
         });
-        if let Event::Client(_, ClientNote::Hop { hops, bounce, .. }) = record.event {
+        if let Event::Client(_, ClientEvent::Hop { hops, bounce, .. }) = record.event {
             self.events.mark_hop(row, hops, bounce);
         }
     }

@@ -7,9 +7,9 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use rebound_engine::Time;
-use rebound_sim::client::{ClientEvent as ClientNote, ClientId};
+use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::ServerEvent as NodeNote;
+use rebound_sim::valkey::ServerEvent;
 use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 
 use super::app::{App, ListMode, LoopControl};
@@ -247,7 +247,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     // The first role change is old's demotion, in the middle of its failover.
     let turn = hits("role");
     assert!(
-        matches!(turn.event, Event::Node(_, NodeNote::Role { .. })),
+        matches!(turn.event, Event::Node(_, ServerEvent::Role { .. })),
         "{turn:?}"
     );
     assert_eq!(turn.at.to_string(), "1.319829s");
@@ -259,7 +259,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
         hits("bounce").event,
         Event::Client(
             _,
-            ClientNote::Hop {
+            ClientEvent::Hop {
                 bounce: true,
                 hops: 2,
                 ..
@@ -268,7 +268,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     ));
     assert!(matches!(
         hits("gate ClientPause").event,
-        Event::Node(_, NodeNote::Gate { .. })
+        Event::Node(_, ServerEvent::Gate { .. })
     ));
     let found = hits("finding connection-storm");
     assert_eq!(found.at.to_string(), "1.607076s");
@@ -362,7 +362,7 @@ fn story_lines_are_placed_at_their_records() {
         .expect("told");
     let record = recording.record_at(issued.position).expect("a record");
     assert!(
-        matches!(record.event, Event::Client(whose, ClientNote::Issued { .. }) if whose == client)
+        matches!(record.event, Event::Client(whose, ClientEvent::Issued { .. }) if whose == client)
     );
 }
 

@@ -42,7 +42,7 @@ fn a_run_opens_at_its_worst_finding() {
     );
     assert!(matches!(
         record(&app).event,
-        Event::Client(whose, ClientNote::Hop { bounce: true, .. }) if whose == client
+        Event::Client(whose, ClientEvent::Hop { bounce: true, .. }) if whose == client
     ));
     // The finding is explained on the first screen.
     for (width, height) in [(80, 24), (120, 40), (200, 50)] {
@@ -65,7 +65,7 @@ fn a_run_without_findings_opens_where_the_operator_acts() {
     let app = App::open_at_finding(&recording, None);
     assert!(matches!(
         record(&app).event,
-        Event::Node(_, NodeNote::Operator { .. })
+        Event::Node(_, ServerEvent::Operator { .. })
     ));
     assert_eq!(record(&app).at.to_string(), "1.000000s");
     assert_shows(&screen(&app, 80, 24), &["the operator's FAILOVER TO new"]);
@@ -92,7 +92,10 @@ fn findings_are_visited_in_order() {
         }
         met.push(found(&app));
         assert!(met.len() as u64 <= total, "`n` goes past the last finding");
-        let is_hop = matches!(record(&app).event, Event::Client(_, ClientNote::Hop { .. }));
+        let is_hop = matches!(
+            record(&app).event,
+            Event::Client(_, ClientEvent::Hop { .. })
+        );
         assert_eq!(
             is_hop,
             found(&app).0 == CheckId::Bounce,
@@ -181,7 +184,7 @@ fn bounces_are_visited_in_order() {
     let is_bounce = |record: &Record| {
         matches!(
             record.event,
-            Event::Client(_, ClientNote::Hop { bounce: true, .. })
+            Event::Client(_, ClientEvent::Hop { bounce: true, .. })
         )
     };
     let records = recording.records().iter().enumerate();

@@ -1,7 +1,7 @@
 //! The trace sink that records a run's coverage.
 
 use rebound_engine::Time;
-use rebound_net::{ConnId, TcpEvent as NetNote};
+use rebound_net::{ConnId, TcpEvent};
 use rebound_sim::scenario::{HostRole, Plan, Trigger, TriggerMessage};
 use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
 use rebound_sim::valkey::{
@@ -54,9 +54,9 @@ impl<'p> CoverageSink<'p> {
         self.visit(EventKind::Changed);
     }
 
-    fn net(&mut self, at: Time, note: &NetNote<Message>) {
+    fn net(&mut self, at: Time, note: &TcpEvent<Message>) {
         match note {
-            NetNote::Delivered {
+            TcpEvent::Delivered {
                 conn, to, message, ..
             } => {
                 let receiver = match self.plan.names().role(*to) {
@@ -78,14 +78,15 @@ impl<'p> CoverageSink<'p> {
                     self.changed(at, None);
                 }
             }
-            NetNote::Closed { conn, .. } => {
+            TcpEvent::Closed { conn, .. } => {
                 if self.in_flight.iter().any(|(way, _)| way == conn) {
                     self.in_flight.retain(|(way, _)| way != conn);
                     self.changed(at, None);
                 }
             }
-            NetNote::Dialled { .. } | NetNote::Connected { .. } | NetNote::ConnectFailed { .. } => {
-            }
+            TcpEvent::Dialled { .. }
+            | TcpEvent::Connected { .. }
+            | TcpEvent::ConnectFailed { .. } => {}
         }
     }
 }

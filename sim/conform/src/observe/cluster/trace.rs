@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
+use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, CommandKind, GateVerdict, HashSlot, ManualFailoverEnd, NodeId,
-    Reply, Resync, Role, ServerEvent as NodeNote,
+    Reply, Resync, Role, ServerEvent,
 };
 
 use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, ShardWrites};
@@ -98,7 +98,7 @@ impl ClusterHistory {
                 }
                 Event::Client(
                     client,
-                    ClientNote::Issued {
+                    ClientEvent::Issued {
                         command,
                         kind,
                         keys,
@@ -113,7 +113,7 @@ impl ClusterHistory {
                     };
                     open.insert((client, command), entry);
                 }
-                Event::Client(client, ClientNote::Hop { command, .. }) => {
+                Event::Client(client, ClientEvent::Hop { command, .. }) => {
                     if let Some(entry) = open.get_mut(&(client, command)) {
                         entry.row = if at - entry.hop > MAX_CHAIN_GAP {
                             1
@@ -128,7 +128,7 @@ impl ClusterHistory {
                 }
                 Event::Client(
                     client,
-                    ClientNote::Ended {
+                    ClientEvent::Ended {
                         command, outcome, ..
                     },
                 ) => {
@@ -165,17 +165,17 @@ impl ClusterHistory {
         traced: &mut TracedNodes,
         at: Millis,
         node: NodeId,
-        note: NodeNote,
+        note: ServerEvent,
     ) -> Option<MilestoneKind> {
         let name_of = |node: NodeId| plan.node_name(node).to_lowercase();
         match note {
-            NodeNote::Cluster(event) => {
+            ServerEvent::Cluster(event) => {
                 if matches!(event, ClusterEvent::ShardJoined { .. }) {
                     traced.joined.insert(node);
                 }
                 milestone_of(node, event, &name_of)
             }
-            NodeNote::Role { role, .. } => {
+            ServerEvent::Role { role, .. } => {
                 let first = match plan.nodes[usize::from(node.0)].replica_of {
                     Some(_) => Role::Replica,
                     None => Role::Primary,
@@ -186,7 +186,7 @@ impl ClusterHistory {
                     Role::Replica => MilestoneKind::Demoted,
                 })
             }
-            NodeNote::Resync { peer, how } => {
+            ServerEvent::Resync { peer, how } => {
                 if let Some(replica) = plan.node_at(peer) {
                     if how == Resync::NoHistory && traced.joined.remove(&replica) {
                         self.forget_demotion(&name_of(replica));
@@ -206,7 +206,7 @@ impl ClusterHistory {
                 }
                 None
             }
-            NodeNote::Gate {
+            ServerEvent::Gate {
                 peer,
                 command: kind @ (CommandKind::Get | CommandKind::Set),
                 verdict,
@@ -222,7 +222,7 @@ impl ClusterHistory {
                 }
                 None
             }
-            NodeNote::Operator { reply, .. } if at >= 0.0 => {
+            ServerEvent::Operator { reply, .. } if at >= 0.0 => {
                 let reply = match reply {
                     Reply::Ok => "+OK",
                     Reply::Error(error) => error.text(),

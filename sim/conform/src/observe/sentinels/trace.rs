@@ -1,7 +1,7 @@
 //! Extraction of a Sentinel history from the trace of a model run or a live run.
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
+use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::{Event, Record, Sink};
@@ -18,7 +18,7 @@ impl Sink for SentinelTrace {
     fn record(&mut self, record: &Record) {
         let keep = matches!(
             record.event,
-            Event::Sentinel { .. } | Event::Client(_, ClientNote::Ended { .. })
+            Event::Sentinel { .. } | Event::Client(_, ClientEvent::Ended { .. })
         );
         if keep {
             self.0.push(*record);
@@ -62,7 +62,7 @@ impl SentinelHistory {
                 if at >= 0.0 && at <= history.end && !what.is_process_event() {
                     history.said.push(said);
                 }
-            } else if let Event::Client(id, ClientNote::Ended { outcome, from, .. }) = *event {
+            } else if let Event::Client(id, ClientEvent::Ended { outcome, from, .. }) = *event {
                 let name = plan.client_name(id);
                 let name = name
                     .strip_suffix("/0")

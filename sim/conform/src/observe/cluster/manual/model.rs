@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_sim::client::{ClientEvent as ClientNote, CommandOutcome};
+use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, ClusterEvent, ClusterFailover, CommandKind, HashSlot, NodeId,
-    RedirectKind, Reply, Role, ServerEvent as NodeNote,
+    RedirectKind, Reply, Role, ServerEvent,
 };
 use rebound_sim::{Runner, scenario};
 
@@ -147,22 +147,22 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
     for record in trace {
         let at = millis(record.at);
         match record.event {
-            Event::Node(node, NodeNote::Cluster(what)) => {
+            Event::Node(node, ServerEvent::Cluster(what)) => {
                 for (what, number) in marks(node, what) {
                     add_mark(&mut run, at, letter(node), what, number);
                 }
             }
-            Event::Node(node, NodeNote::Role { role, offset, .. }) if at > 0.0 => {
+            Event::Node(node, ServerEvent::Role { role, offset, .. }) if at > 0.0 => {
                 add_role_marks(&mut run, at, (letter(node), role), offset);
             }
-            Event::Node(_, NodeNote::Operator { reply, .. }) => {
+            Event::Node(_, ServerEvent::Operator { reply, .. }) => {
                 run.reply = if reply == Reply::Ok {
                     "+OK".to_owned()
                 } else {
                     format!("{reply:?}")
                 };
             }
-            Event::Client(client, ClientNote::Issued { command, kind, .. }) => {
+            Event::Client(client, ClientEvent::Issued { command, kind, .. }) => {
                 let op = RoutedCommand {
                     command: if kind == CommandKind::Set {
                         "SET"
@@ -176,7 +176,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
             }
             Event::Client(
                 client,
-                ClientNote::Hop {
+                ClientEvent::Hop {
                     command,
                     from,
                     to,
@@ -195,7 +195,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
             }
             Event::Client(
                 client,
-                ClientNote::Ended {
+                ClientEvent::Ended {
                     command,
                     outcome,
                     hops,
