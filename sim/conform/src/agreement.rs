@@ -141,12 +141,13 @@ fn sanitize(text: &str) -> String {
 
 /// Returns an observation that agrees if there are no `differences`.
 pub(crate) fn observation(
-    what: String,
+    what: impl Into<String>,
     compared: usize,
-    differences: Vec<Difference>,
+    differences: impl IntoIterator<Item = Difference>,
 ) -> Observation {
+    let differences = Vec::from_iter(differences);
     Observation {
-        what,
+        what: what.into(),
         compared: compared as u32,
         outcome: if differences.is_empty() {
             ObservationOutcome::Agrees

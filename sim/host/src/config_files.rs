@@ -1,11 +1,15 @@
 //! The lines of `valkey.conf` and `nodes.conf` that follow from a scenario, wherever a server runs.
 
+use std::fmt::Display;
+
 use rebound_engine::Duration;
 use rebound_sim::scenario::request::cluster_id;
-use rebound_sim::scenario::{ClusterPlan, Plan};
+use rebound_sim::scenario::{ClusterPlan, MONITORED, Plan, SentinelPlan};
+use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{Config, NodeId, Parameter};
 
-pub(crate) fn millis(span: Duration) -> u64 {
+/// Returns the whole milliseconds of `span`, the unit of most timeouts in a configuration.
+pub fn millis(span: Duration) -> u64 {
     span.as_nanos() / 1_000_000
 }
 
@@ -83,4 +87,49 @@ pub fn nodes_conf(
         "vars currentEpoch {} lastVoteEpoch 0\n",
         highest.unwrap_or(0)
     )
+}
+
+/// Returns the `myid` of a Sentinel.
+pub fn sentinel_id(sentinel: SentinelId) -> String {
+    cluster_id(NodeId(sentinel.0.into()))
+}
+
+/// Returns the settings with which Sentinel `me` monitors the primary. A Sentinel persists the
+/// instances that it has discovered, so an established one also lists `replicas` and its peers.
+///
+/// `password` is already quoted, and `address` returns a process's `ip port`.
+pub fn monitor_settings(
+    sentinels: &SentinelPlan,
+    me: SentinelId,
+    replicas: impl Iterator<Item = NodeId>,
+    password: Option<String>,
+    address: impl Fn(InstanceId) -> String,
+) -> Vec<String> {
+    let config = &sentinels.config;
+    let mut lines = Vec::new();
+    let mut set = |name: &str, value: &dyn Display| {
+        lines.push(format!("sentinel {name} {MONITORED} {value}"))
+    };
+    let primary = address(InstanceId::Node(sentinels.primary));
+    set("monitor", &format!("{primary} {}", config.quorum));
+    set("down-after-milliseconds", &millis(config.down_after));
+    set("failover-timeout", &millis(config.failover_timeout));
+    set("parallel-syncs", &config.parallel_syncs);
+    if let Some(period) = config.reboot_down_after {
+        set("master-reboot-down-after-period", &millis(period));
+    }
+    if let Some(password) = password {
+        set("auth-pass", &password);
+    }
+    if !sentinels.new {
+        for replica in replicas {
+            set("known-replica", &address(InstanceId::Node(replica)));
+        }
+        let all = (0..sentinels.count).map(SentinelId);
+        for other in all.filter(|other| *other != me) {
+            let at = address(InstanceId::Sentinel(other));
+            set("known-sentinel", &format!("{at} {}", sentinel_id(other)));
+        }
+    }
+    lines
 }

@@ -23,6 +23,7 @@
 pub mod config_files;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod hosted;
+pub mod info;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
 pub mod reply;

@@ -133,31 +133,26 @@ impl Harness {
     }
 
     pub(super) fn dial(&mut self, node: NodeId, number: LinkNo, to: Addr) {
-        let target = self.addresses.node(to);
-        let reachable =
-            target.filter(|to| self.nodes[usize::from(to.0)].running && !self.refused.contains(to));
-        let Some(to) = reachable else {
-            if let Some(to) = target {
-                self.wire.push(WireRecord {
-                    at: self.now,
-                    from: node,
-                    to,
-                    link: number,
-                    what: WireEvent::Refused,
-                });
-            }
-            self.server_mut(node)
-                .deliver(Input::LinkFailed(number, ConnectFailure::Refused));
-            return;
+        let refused = Input::LinkFailed(number, ConnectFailure::Refused);
+        let Some(to) = self.addresses.node(to) else {
+            return self.server_mut(node).deliver(refused);
         };
+        let reachable = self.nodes[usize::from(to.0)].running && !self.refused.contains(&to);
+        self.wire.push(WireRecord {
+            at: self.now,
+            from: node,
+            to,
+            link: number,
+            what: if reachable {
+                WireEvent::Made
+            } else {
+                WireEvent::Refused
+            },
+        });
+        if !reachable {
+            return self.server_mut(node).deliver(refused);
+        }
         if self.rejected.contains(&to) {
-            self.wire.push(WireRecord {
-                at: self.now,
-                from: node,
-                to,
-                link: number,
-                what: WireEvent::Made,
-            });
             let server = self.server_mut(node);
             server.deliver(Input::LinkConnected(number));
             server.deliver(Input::LinkClosed(number));
@@ -179,7 +174,6 @@ impl Harness {
             accepter_open: true,
             skipping_delay: false,
         });
-        self.record_wire(self.links.len() - 1, WireEvent::Made);
         self.server_mut(node).deliver(Input::LinkConnected(number));
     }
 

@@ -237,13 +237,8 @@ impl LiveClients {
             to: listener.0,
         });
         self.context.record(self.context.now(), event);
-        let task = connect(
-            self.clone(),
-            self.context.clone(),
-            ConnectionKey { id, slot, number },
-            listener,
-            from_client,
-        );
+        let key = ConnectionKey { id, slot, number };
+        let task = connect(self.clone(), key, listener, from_client);
         let task = tokio::task::spawn_local(task).abort_handle();
         let connection = LiveConnection {
             number,
@@ -311,6 +306,20 @@ impl LiveClients {
         }
     }
 
+    /// Passes each complete reply to the client.
+    fn decode_replies(self: &Rc<LiveClients>, key: ConnectionKey, decoder: &mut Decoder) {
+        loop {
+            match decoder.next_frame() {
+                Ok(Some(reply)) => self.reply(key, &reply),
+                Ok(None) => return,
+                Err(why) => {
+                    let why = format!("a server sent a client an invalid reply: {why}");
+                    return self.context.fail(why);
+                }
+            }
+        }
+    }
+
     /// Decodes a reply and passes it to the client.
     fn reply(self: &Rc<LiveClients>, key: ConnectionKey, reply: &Resp) {
         if !self.is_current(key) {
@@ -362,14 +371,8 @@ impl LiveClients {
             // Real Sentinels publish more kinds of event than the model's.
             Err(_) if pushed && to.is_none() => {}
             Err(unknown) => {
-                self.unknown(
-                    id,
-                    format!(
-                        "{} got the reply {}",
-                        asked.command.kind().name(),
-                        unknown.0
-                    ),
-                );
+                let name = asked.command.kind().name();
+                self.unknown(id, format!("{name} got the reply {}", unknown.0));
                 // The client needs some reply, or it would wait forever.
                 self.input(id, Input::Reply(slot, asked.tag, Reply::Nil), Some(reply));
             }
@@ -402,14 +405,14 @@ fn conn_id(number: u32) -> ConnId {
 /// Runs a client's connection along its emulated path to the process at `port` on host `to`.
 async fn connect(
     clients: Rc<LiveClients>,
-    context: Rc<LiveContext>,
     key: ConnectionKey,
     (to, port): (HostId, u16),
     mut outgoing: UnboundedReceiver<Vec<u8>>,
 ) {
+    let context = &clients.context;
     let ConnectionKey { id, slot, number } = key;
-    let ends = (context.plan.client_host(id), to);
-    let route = context.route(ends);
+    let from = context.plan.client_host(id);
+    let route = context.route((from, to));
     let [forward, backward] = route.lanes();
     route.handshake().await;
     let stream = if context.paths.refuses(to) {
@@ -419,25 +422,16 @@ async fn connect(
     };
     let Some(stream) = stream else {
         let why = ConnectFailure::Refused;
-        context.record(
-            context.now(),
-            Event::Net(TcpEvent::ConnectFailed {
-                from: ends.0,
-                to: ends.1,
-                why,
-            }),
-        );
+        let event = Event::Net(TcpEvent::ConnectFailed { from, to, why });
+        context.record(context.now(), event);
         clients.report_closed(key, Input::ConnectFailed(slot, why));
         return;
     };
     // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = stream.set_nodelay(true);
-    let held = context.paths.open(ends.0, ends.1);
-    let event = Event::Net(TcpEvent::Connected {
-        conn: conn_id(number),
-        from: ends.0,
-        to: ends.1,
-    });
+    let held = context.paths.open(from, to);
+    let conn = conn_id(number);
+    let event = Event::Net(TcpEvent::Connected { conn, from, to });
     context.record(context.now(), event);
     clients.open(key);
     let (outwards, sent) = unbounded_channel();
@@ -456,7 +450,7 @@ async fn connect(
     let mut decoder = Decoder::default();
     let decode = deliver(backward, received, async |chunk, _| {
         decoder.push(&chunk.bytes);
-        decode_replies(&clients, &context, key, &mut decoder);
+        clients.decode_replies(key, &mut decoder);
         Ok(())
     });
     let sending = async { tokio::join!(enqueue, write) };
@@ -483,24 +477,5 @@ async fn connect(
         tokio::join!(server, client);
     } else {
         clients.report_closed(key, Input::Closed(slot, how));
-    }
-}
-
-/// Passes each complete reply to the client.
-fn decode_replies(
-    clients: &Rc<LiveClients>,
-    context: &LiveContext,
-    key: ConnectionKey,
-    decoder: &mut Decoder,
-) {
-    loop {
-        match decoder.next_frame() {
-            Ok(Some(reply)) => clients.reply(key, &reply),
-            Ok(None) => return,
-            Err(why) => {
-                context.fail(format!("a server sent a client an invalid reply: {why}"));
-                return;
-            }
-        }
     }
 }

@@ -11,7 +11,6 @@ use serde_json::{Map, Value};
 
 use super::context::{LiveContext, node_letter};
 use super::net::admin_connection::DirectConnection;
-use crate::answer::Resp;
 use crate::recording::{ClusterNodesEntry, LineEvent};
 
 const PERIOD: Duration = Duration::from_millis(20);
@@ -58,13 +57,9 @@ fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, ClusterN
 
 /// Parses the recorded fields of `CLUSTER INFO`.
 pub(super) fn info(text: &str) -> Map<String, Value> {
-    let pairs = text
-        .lines()
-        .filter_map(|line| line.trim_end().split_once(':'));
-    let known = pairs.filter(|(name, _)| FIELDS.contains(name));
-    known
-        .map(|(name, value)| (name.to_owned(), Value::from(value)))
-        .collect()
+    let fields = rebound_host::info::fields(text).into_iter();
+    let known = fields.filter(|(name, _)| FIELDS.contains(name));
+    Map::from_iter(known.map(|(name, value)| (name.to_owned(), value.into())))
 }
 
 fn health(info: &Map<String, Value>) -> ClusterHealth {
@@ -120,16 +115,14 @@ pub(super) async fn poll(context: Rc<LiveContext>, node: NodeId) {
     let mut last = LastClusterPoll::default();
     loop {
         tokio::time::sleep(PERIOD).await;
-        if !context.node(node).server.borrow_mut().is_running() {
+        if !context.is_running(node) {
             conn = None;
             // A restarted process begins in `cluster_state:fail`, which must show as a change.
             last.health = ClusterHealth::Ok;
             continue;
         }
         if conn.is_none() {
-            conn = DirectConnection::open(context.node(node).ports.own)
-                .await
-                .ok();
+            conn = context.connect(node).await.ok();
         }
         let Some(open) = &mut conn else {
             continue;
@@ -139,20 +132,16 @@ pub(super) async fn poll(context: Rc<LiveContext>, node: NodeId) {
             conn = None;
             continue;
         };
-        if context.node(node).server.borrow_mut().is_running() {
+        if context.is_running(node) {
             record_changes(&context, node, &mut last, answers);
         }
     }
 }
 
 async fn ask(conn: &mut DirectConnection) -> std::io::Result<[String; 2]> {
-    let mut texts = [String::new(), String::new()];
-    for (text, what) in texts.iter_mut().zip(["CLUSTER NODES", "CLUSTER INFO"]) {
-        if let Resp::Bulk(bytes) = conn.request(what).await? {
-            *text = String::from_utf8_lossy(&bytes).into_owned();
-        }
-    }
-    Ok(texts)
+    let nodes = conn.request_text("CLUSTER NODES").await?;
+    let info = conn.request_text("CLUSTER INFO").await?;
+    Ok([nodes, info].map(Option::unwrap_or_default))
 }
 
 /// Records the changes since the last poll.
@@ -164,20 +153,15 @@ fn record_changes(
 ) {
     let who = node_letter(node);
     let now = nodes(context, &nodes_text);
-    let changed = now
-        .iter()
-        .filter(|(name, view)| last.nodes.get(*name) != Some(view));
-    let changed: BTreeMap<String, ClusterNodesEntry> =
-        changed.map(|(n, v)| (n.clone(), v.clone())).collect();
+    let mut changed = now.clone();
+    changed.retain(|name, view| last.nodes.get(name) != Some(&*view));
     if !changed.is_empty() {
         context.record_line(&who, LineEvent::Nodes { d: changed });
         last.nodes = now;
     }
     let now = info(&info_text);
-    let changed = now
-        .iter()
-        .filter(|(name, value)| last.info.get(*name) != Some(value));
-    let changed: Map<String, Value> = changed.map(|(n, v)| (n.clone(), v.clone())).collect();
+    let mut changed = now.clone();
+    changed.retain(|name, value| last.info.get(name) != Some(&*value));
     if !changed.is_empty() {
         context.record_line(&who, LineEvent::ClusterInfo { d: changed });
     }

@@ -17,6 +17,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, oneshot};
 
 use super::error::LiveError;
+use super::net::admin_connection::DirectConnection;
 use super::net::faults::LivePaths;
 use super::net::relay::RelayPath;
 use super::process::ports::ServerPorts;
@@ -172,6 +173,33 @@ impl LiveContext {
 
     pub fn sentinel(&self, sentinel: SentinelId) -> &LiveSentinel {
         &self.sentinels[usize::from(sentinel.0)]
+    }
+
+    /// Returns whether a node's process exists, even if it is stopped.
+    pub(crate) fn is_running(&self, node: NodeId) -> bool {
+        self.node(node).server.borrow_mut().is_running()
+    }
+
+    /// Connects to a node's own port, bypassing its proxy.
+    pub(crate) async fn connect(&self, node: NodeId) -> std::io::Result<DirectConnection> {
+        DirectConnection::open(self.node(node).ports.own).await
+    }
+
+    /// Returns the last lines of every node's log, for error messages.
+    pub(crate) fn log_tails(&self) -> String {
+        let tail = |node: &LiveNode| node.server.borrow().log_tail();
+        Vec::from_iter(self.nodes.iter().map(tail)).join("\n")
+    }
+
+    /// Records a named position in the script.
+    pub(crate) fn record_mark(&self, what: String) {
+        self.record_line("lab", LineEvent::Mark { what });
+    }
+
+    /// Records a signal to the process that recordings call `node`.
+    pub(crate) fn record_signal(&self, node: String, sig: &str) {
+        let sig = sig.to_owned();
+        self.record_line("lab", LineEvent::Signal { node, sig });
     }
 
     /// Returns the host and the process's own port for an address of the plan, or `None` if nothing
@@ -366,19 +394,12 @@ impl LiveContext {
             let ports = self.node(*id).ports;
             host == "127.0.0.1" && (ports.proxy == port || ports.own == port)
         });
-        match ours {
-            Some(node) => Some(Addr(node.0)),
-            None => self
-                .plan
-                .addresses
-                .clone()
-                .intern(host, port)
-                .ok()
-                .filter(|addr| {
-                    // Accept only addresses that the scenario itself names.
-                    usize::from(addr.0) < self.known_addresses()
-                }),
+        if let Some(node) = ours {
+            return Some(Addr(node.0));
         }
+        let addr = self.plan.addresses.clone().intern(host, port).ok()?;
+        // Accept only addresses that the scenario itself names.
+        (usize::from(addr.0) < self.known_addresses()).then_some(addr)
     }
 
     fn known_addresses(&self) -> usize {

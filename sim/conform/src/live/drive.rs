@@ -361,14 +361,8 @@ async fn finish(
     late: Duration,
 ) -> Result<LiveRun, AttemptError> {
     if let Some(why) = context.failure.take() {
-        let words: Vec<String> = context
-            .ids()
-            .map(|node| context.node(node).server.borrow().log_tail())
-            .collect();
-        return Err(AttemptError::Underway(format!(
-            "{why}; {}",
-            words.join("\n")
-        )));
+        let tails = context.log_tails();
+        return Err(AttemptError::Underway(format!("{why}; {tails}")));
     }
     let until = context.now();
     // Take the observations first, because reading the keys is not part of the run.

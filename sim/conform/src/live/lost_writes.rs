@@ -13,7 +13,6 @@ use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{Command, CommandKind, Dataset, NodeId, ReplOp, Role, WriteId};
 
 use super::context::LiveContext;
-use super::net::admin_connection::DirectConnection;
 use crate::answer::{Resp, write_of};
 
 /// Timeout for reading all keys of one server.
@@ -115,7 +114,7 @@ impl WriteLog {
         };
         let mut nodes = Vec::new();
         for node in context.ids() {
-            let runs = context.node(node).server.borrow_mut().is_running();
+            let runs = context.is_running(node);
             let asked = tokio::time::timeout(TIMEOUT, values(context, node, &keys));
             let values = if runs {
                 // No loss can be proved for a node that does not respond.
@@ -135,7 +134,7 @@ async fn values(
     node: NodeId,
     keys: &BTreeSet<u32>,
 ) -> std::io::Result<KeyValues> {
-    let mut conn = DirectConnection::open(context.node(node).ports.own).await?;
+    let mut conn = context.connect(node).await?;
     let cluster = context.plan.cluster.as_ref();
     if cluster.is_some() {
         // Otherwise a replica would redirect the reads.

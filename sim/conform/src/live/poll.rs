@@ -4,10 +4,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rebound_engine::Time;
+use rebound_host::info::{self, InfoFields};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    ClusterEvent, FailoverEnd, FailoverState, LinkState, NodeId, ReplId, ReplicationStatus, Role,
-    ServerEvent,
+    ClusterEvent, FailoverEnd, FailoverState, NodeId, ReplId, ReplicationStatus, Role, ServerEvent,
 };
 use serde_json::{Map, Value};
 
@@ -15,7 +15,6 @@ use super::cluster_poll;
 use super::context::{LiveContext, node_letter};
 use super::net::admin_connection::DirectConnection;
 use super::timeline::LiveTimeline;
-use crate::answer::Resp;
 use crate::recording::LineEvent;
 
 const PERIOD: Duration = Duration::from_millis(5);
@@ -46,51 +45,43 @@ pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
     let (mut asked_before, mut noted) = (Time::ZERO, Time::ZERO);
     loop {
         record_log(&context, node);
-        if !context.node(node).server.borrow_mut().is_running() {
+        if !context.is_running(node) {
             (conn, last) = (None, None);
             tokio::time::sleep(PERIOD).await;
             continue;
         }
         if conn.is_none() {
-            conn = DirectConnection::open(context.node(node).ports.own)
-                .await
-                .ok();
+            conn = context.connect(node).await.ok();
         }
         let Some(open) = &mut conn else {
             tokio::time::sleep(PERIOD).await;
             continue;
         };
         let asks = context.now();
-        let reply = ask(&timeline, node, open).await;
+        let reply = ask(&context, node, open).await;
         let text = match reply {
-            Ok(Resp::Bulk(bytes)) => String::from_utf8_lossy(&bytes).into_owned(),
-            Ok(_) => String::new(),
+            Ok(text) => text.unwrap_or_default(),
             Err(error) => {
                 conn = None;
-                let event = LineEvent::InfoErr {
-                    err: error.to_string(),
-                };
-                context.record_line(node_letter(node), event);
+                let err = error.to_string();
+                context.record_line(node_letter(node), LineEvent::InfoErr { err });
                 tokio::time::sleep(PERIOD).await;
                 continue;
             }
         };
-        if !context.node(node).server.borrow_mut().is_running() {
+        if !context.is_running(node) {
             // The server was killed after it replied, so the reply is stale.
             continue;
         }
-        let fields = fields(&text);
-        record_fields(&timeline, node, &mut known, &fields);
+        let fields = info::fields(&text);
+        record_fields(&context, node, &mut known, &fields);
         if context.plan.cluster.is_some()
             && let Some(formed_by) = joined_shard(&context, node, &fields)
         {
-            let event = Event::Node(
-                node,
-                ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by }),
-            );
-            context.record(asked_before.max(noted), event);
+            let note = ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by });
+            context.record(asked_before.max(noted), Event::Node(node, note));
         }
-        if let Some(now) = belief(&fields) {
+        if let Some(now) = info::replication_status(&fields, false) {
             if last != Some(now) {
                 // The change cannot precede the previous poll, change or `SIGCONT`.
                 let resumed_at = context.node(node).resumed_at.get();
@@ -124,41 +115,30 @@ fn record_log(context: &LiveContext, node: NodeId) {
 /// Sends `INFO replication` and waits without limit, because a stopped server replies when it
 /// resumes.
 async fn ask(
-    timeline: &LiveTimeline,
+    context: &LiveContext,
     node: NodeId,
     conn: &mut DirectConnection,
-) -> std::io::Result<Resp> {
-    let mut answer = std::pin::pin!(conn.request("INFO replication"));
+) -> std::io::Result<Option<String>> {
+    let mut answer = std::pin::pin!(conn.request_text("INFO replication"));
     loop {
         if let Ok(reply) = tokio::time::timeout(TIMEOUT, &mut answer).await {
             return reply;
         }
         let err = "no answer".to_owned();
-        timeline
-            .context
-            .record_line(node_letter(node), LineEvent::InfoErr { err });
+        context.record_line(node_letter(node), LineEvent::InfoErr { err });
     }
-}
-
-fn fields(text: &str) -> Map<String, Value> {
-    let pairs = text
-        .lines()
-        .filter_map(|line| line.trim_end().split_once(':'));
-    pairs
-        .map(|(name, value)| (name.to_owned(), Value::from(value)))
-        .collect()
 }
 
 /// Records the fields that have changed.
 fn record_fields(
-    timeline: &LiveTimeline,
+    context: &LiveContext,
     node: NodeId,
     known: &mut Map<String, Value>,
-    now: &Map<String, Value>,
+    now: &InfoFields<'_>,
 ) {
     let mut changed = Map::new();
     for name in FIELDS {
-        let value = now.get(name).cloned().unwrap_or(Value::Null);
+        let value = Value::from(now.get(name).copied());
         let before = known.get(name).cloned().unwrap_or(Value::Null);
         // A replica's entry includes its offset and lag, which change all the time.
         let same = if name.starts_with("slave") {
@@ -172,47 +152,13 @@ fn record_fields(
         }
     }
     if !changed.is_empty() {
-        timeline
-            .context
-            .record_line(node_letter(node), LineEvent::Info { d: changed });
+        context.record_line(node_letter(node), LineEvent::Info { d: changed });
     }
 }
 
-fn belief(fields: &Map<String, Value>) -> Option<ReplicationStatus> {
-    let field = |name: &str| fields.get(name).and_then(Value::as_str);
-    let role = match field("role")? {
-        "master" => Role::Primary,
-        _ => Role::Replica,
-    };
-    let link = match (
-        role,
-        field("master_link_status"),
-        field("master_sync_in_progress"),
-    ) {
-        (Role::Primary, ..) => LinkState::None,
-        (Role::Replica, Some("up"), _) => LinkState::Up,
-        (Role::Replica, _, Some("1")) => LinkState::Sync,
-        (Role::Replica, ..) => LinkState::Down,
-    };
-    let failover = match field("master_failover_state") {
-        Some("waiting-for-sync") => FailoverState::WaitForSync,
-        Some("failover-in-progress") => FailoverState::InProgress,
-        _ => FailoverState::NoFailover,
-    };
-    Some(ReplicationStatus {
-        role,
-        failover,
-        link,
-    })
-}
-
 /// Returns the shard that a node has joined since the last poll, if any.
-fn joined_shard(
-    context: &LiveContext,
-    node: NodeId,
-    fields: &Map<String, Value>,
-) -> Option<NodeId> {
-    let port: u16 = fields.get("master_port")?.as_str()?.parse().ok()?;
+fn joined_shard(context: &LiveContext, node: NodeId, fields: &InfoFields<'_>) -> Option<NodeId> {
+    let port: u16 = fields.get("master_port")?.parse().ok()?;
     let primary = context.nodes.iter().find(|node| node.ports.proxy == port)?;
     let shard = primary.shard.get();
     (context.node(node).shard.replace(shard) != shard).then_some(shard)
@@ -234,30 +180,24 @@ fn trace_change(
     let role_at = if demoted { first } else { at };
     if before.is_none_or(|before| before.failover != now.failover) {
         let state = now.failover;
-        let event = Event::Node(
-            node,
-            ServerEvent::Failover {
-                state,
-                target: None,
-                how: FailoverEnd::Underway,
-            },
-        );
+        let note = ServerEvent::Failover {
+            state,
+            target: None,
+            how: FailoverEnd::Underway,
+        };
         if before.is_some() || state != FailoverState::NoFailover {
-            context.record(role_at, event);
+            context.record(role_at, Event::Node(node, note));
         }
     }
     if before.is_none_or(|before| (before.role, before.link) != (now.role, now.link)) {
-        let event = Event::Node(
-            node,
-            ServerEvent::Role {
-                role: now.role,
-                primary: None,
-                link: now.link,
-                replid: ReplId::default(),
-                offset: 0,
-                claim: None,
-            },
-        );
-        context.record(role_at, event);
+        let note = ServerEvent::Role {
+            role: now.role,
+            primary: None,
+            link: now.link,
+            replid: ReplId::default(),
+            offset: 0,
+            claim: None,
+        };
+        context.record(role_at, Event::Node(node, note));
     }
 }

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use rebound_engine::Time;
+use rebound_host::config_files::{monitor_settings, sentinel_id};
 use rebound_sim::scenario::{MONITORED, Plan, Trigger};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::Event;
@@ -28,11 +29,6 @@ use crate::recording::LineEvent;
 /// The interval of log reads and of readiness polls.
 const PERIOD: Duration = Duration::from_millis(5);
 
-/// Returns the `myid` in a Sentinel's configuration file.
-fn own_id(id: SentinelId) -> String {
-    format!("{:040x}", u32::from(id.0) + 1)
-}
-
 impl LiveSentinel {
     /// Creates a Sentinel's directory and configuration, without starting it.
     pub(super) fn new(
@@ -52,8 +48,7 @@ impl LiveSentinel {
     }
 }
 
-/// Returns the lines of a Sentinel's configuration file. A Sentinel persists the instances that it
-/// has discovered, so the file of an established one lists them all.
+/// Returns the lines of a Sentinel's configuration file.
 fn configuration(
     binary: &ServerBinary,
     (plan, id): (&Plan, SentinelId),
@@ -77,40 +72,17 @@ fn configuration(
     lines.extend([
         format!("port {}", ports.own),
         "protected-mode no".to_owned(),
-        format!("sentinel myid {}", own_id(id)),
+        format!("sentinel myid {}", sentinel_id(id)),
         "sentinel announce-ip 127.0.0.1".to_owned(),
         format!("sentinel announce-port {}", ports.proxy),
     ]);
-    let mut watching = |what: &str, rest: String| {
-        lines.push(format!("sentinel {what} {MONITORED} {rest}"));
+    let at = |process| match process {
+        InstanceId::Node(node) => format!("127.0.0.1 {}", nodes[usize::from(node.0)].proxy),
+        InstanceId::Sentinel(id) => format!("127.0.0.1 {}", sentinels[usize::from(id.0)].proxy),
     };
-    let config = &written.config;
-    let at = |node: NodeId| format!("127.0.0.1 {}", nodes[usize::from(node.0)].proxy);
-    let millis = |span: rebound_engine::Duration| (span.as_nanos() / 1_000_000).to_string();
-    watching(
-        "monitor",
-        format!("{} {}", at(written.primary), config.quorum),
-    );
-    watching("down-after-milliseconds", millis(config.down_after));
-    watching("failover-timeout", millis(config.failover_timeout));
-    watching("parallel-syncs", config.parallel_syncs.to_string());
-    if let Some(allowed) = config.reboot_down_after {
-        watching("master-reboot-down-after-period", millis(allowed));
-    }
-    if !written.new {
-        let all = (0..nodes.len() as u16).map(NodeId);
-        for node in all.filter(|node| *node != written.primary) {
-            watching("known-replica", at(node));
-        }
-        let others = (0..written.count).map(SentinelId);
-        for other in others.filter(|other| *other != id) {
-            let port = sentinels[usize::from(other.0)].proxy;
-            watching(
-                "known-sentinel",
-                format!("127.0.0.1 {port} {}", own_id(other)),
-            );
-        }
-    }
+    let all = (0..nodes.len() as u16).map(NodeId);
+    let replicas = all.filter(|node| *node != written.primary);
+    lines.extend(monitor_settings(written, id, replicas, None, at));
     lines
 }
 
@@ -119,23 +91,14 @@ async fn serve(context: Rc<LiveContext>, id: SentinelId, listener: ProxyListener
     let sentinel = context.sentinel(id);
     let link_from = |peer| {
         let from = context.connecting_sentinel(peer)?;
-        Some(ProxyRoute {
-            number: 0,
-            ends: (
-                context.plan.sentinel_host(from),
-                context.plan.sentinel_host(id),
-            ),
-            who: None,
-            port: sentinel.ports.own,
-        })
+        let ends = (
+            context.plan.sentinel_host(from),
+            context.plan.sentinel_host(id),
+        );
+        Some(ProxyRoute::unrecorded(ends, sentinel.ports.own))
     };
-    tcp::serve(
-        &context,
-        ("a Sentinel", &sentinel.server),
-        listener,
-        link_from,
-    )
-    .await;
+    let behind = ("a Sentinel", &sentinel.server);
+    tcp::serve(&context, behind, listener, link_from).await;
 }
 
 /// Starts all Sentinels, and waits until they know the nodes and each other.
@@ -213,7 +176,7 @@ async fn follow_log(timeline: Rc<LiveTimeline>, id: SentinelId) {
     for (index, sentinel) in context.sentinels.iter().enumerate() {
         let id = SentinelId(index as u8);
         names.ports.insert(sentinel.ports.proxy, sentinel_name(id));
-        names.ids.insert(own_id(id), sentinel_name(id));
+        names.ids.insert(sentinel_id(id), sentinel_name(id));
     }
     loop {
         let lines = context.sentinel(id).server.borrow_mut().new_log_lines();

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use rebound_host::config_files::millis;
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{NodeId, Persistence};
 
@@ -10,7 +11,7 @@ use super::cluster_poll;
 use super::context::{LiveContext, node_letter};
 use super::error::AttemptError;
 use super::net::admin_connection::DirectConnection;
-use super::process::cluster_config::{self, millis};
+use super::process::cluster_config;
 use crate::answer::Resp;
 use crate::recording::{ClusterNodesEntry, LineEvent};
 
@@ -67,15 +68,8 @@ pub(super) async fn wait_until_synced(
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    let words: Vec<String> = context
-        .ids()
-        .map(|node| context.node(node).server.borrow().log_tail())
-        .collect();
-    let why = format!(
-        "{unready} within {} s; {}",
-        patience.as_secs(),
-        words.join("\n")
-    );
+    let tails = context.log_tails();
+    let why = format!("{unready} within {} s; {tails}", patience.as_secs());
     Err(AttemptError::Unready(why))
 }
 
@@ -87,14 +81,13 @@ async fn ready(
     wanted: &mut Option<u64>,
 ) -> Option<bool> {
     if conn.is_none() {
-        *conn = DirectConnection::open(context.node(node).ports.own)
-            .await
-            .ok();
+        *conn = context.connect(node).await.ok();
     }
-    let Resp::Bulk(info) = conn.as_mut()?.request("INFO replication").await.ok()? else {
-        return None;
-    };
-    let info = String::from_utf8_lossy(&info);
+    let info = conn
+        .as_mut()?
+        .request_text("INFO replication")
+        .await
+        .ok()??;
     let plan = &context.plan.nodes;
     let in_cluster = context.plan.cluster.is_some();
     if in_cluster && !sees_cluster(context, node, conn.as_mut()?).await? {
@@ -127,12 +120,9 @@ async fn sees_cluster(
     node: NodeId,
     conn: &mut DirectConnection,
 ) -> Option<bool> {
-    let text = |reply| match reply {
-        Resp::Bulk(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
-        Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Nil | Resp::Array(_) => None,
-    };
-    let info = text(conn.request("CLUSTER INFO").await.ok()?)?;
-    let seen = cluster_poll::nodes(context, &text(conn.request("CLUSTER NODES").await.ok()?)?);
+    let info = conn.request_text("CLUSTER INFO").await.ok()??;
+    let nodes = conn.request_text("CLUSTER NODES").await.ok()??;
+    let seen = cluster_poll::nodes(context, &nodes);
     let cluster = context.plan.cluster.as_ref()?;
     let mut known = context
         .ids()

@@ -113,10 +113,7 @@ impl LiveTimeline {
     fn perform(&self, item: usize) -> Option<ReplySignal> {
         let context = &self.context;
         let action = &context.plan.timeline[item].action;
-        let event = LineEvent::Mark {
-            what: format!("timeline[{item}]"),
-        };
-        context.record_line("lab", event);
+        context.record_mark(format!("timeline[{item}]"));
         if let Action::Operator(node, commands) = action {
             let (answered, waits) = oneshot::channel();
             let commands = commands.clone();
@@ -145,10 +142,10 @@ impl LiveTimeline {
             }
             Action::Reset(ref paths) => context.paths.reset(&context.plan.pairs(paths)),
             // A pause applies to the current process, not to one that starts later.
-            Action::Pause(node, _) if !context.node(node).server.borrow_mut().is_running() => {}
+            Action::Pause(node, _) if !context.is_running(node) => {}
             Action::Pause(node, lasts) => {
                 self.stopped.borrow_mut().push(node);
-                self.signal(node, "SIGSTOP");
+                self.context.record_signal(node_letter(node), "SIGSTOP");
                 context.node(node).server.borrow_mut().stop(true);
                 self.after(lasts, move |timeline| timeline.resume(node));
             }
@@ -160,7 +157,7 @@ impl LiveTimeline {
                 });
             }
             Action::Crash(node, restart) => {
-                self.signal(node, "SIGKILL");
+                self.context.record_signal(node_letter(node), "SIGKILL");
                 context.node(node).server.borrow_mut().kill();
                 self.ended(node, FaultKind::Crash, self.context.now());
                 if let Some(after) = restart {
@@ -219,7 +216,7 @@ impl LiveTimeline {
         };
         stopped.remove(index);
         if !stopped.contains(&node) {
-            self.signal(node, "SIGCONT");
+            self.context.record_signal(node_letter(node), "SIGCONT");
             self.context.node(node).resumed_at.set(self.context.now());
             self.context.node(node).server.borrow_mut().stop(false);
         }
@@ -240,18 +237,7 @@ impl LiveTimeline {
         }
         resume_sentinels(&self.context);
         self.context.healed.set(true);
-        let event = LineEvent::Mark {
-            what: "healed".to_owned(),
-        };
-        self.context.record_line("lab", event);
-    }
-
-    fn signal(&self, node: NodeId, sig: &str) {
-        let event = LineEvent::Signal {
-            node: node_letter(node),
-            sig: sig.to_owned(),
-        };
-        self.context.record_line("lab", event);
+        self.context.record_mark("healed".to_owned());
     }
 
     /// Records the start or end of a path fault for each replication and bus proxy that it affects.
@@ -317,18 +303,12 @@ fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<Li
 /// Applies a timeline action to a Sentinel.
 fn act_on_sentinel(timeline: &LiveTimeline, which: SentinelTarget, action: &SentinelAction) {
     let context = &timeline.context;
-    let id = match which {
-        SentinelTarget::This(id) => id,
-        SentinelTarget::Leader => match context.leader.get() {
-            Some(id) => id,
-            None => return,
-        },
+    let id = match (which, context.leader.get()) {
+        (SentinelTarget::This(id), _) | (SentinelTarget::Leader, Some(id)) => id,
+        (SentinelTarget::Leader, None) => return,
     };
     let sentinel = context.sentinel(id);
-    let signal = |sig: &str| {
-        let (node, sig) = (sentinel_name(id), sig.to_owned());
-        context.record_line("lab", LineEvent::Signal { node, sig });
-    };
+    let signal = |sig| context.record_signal(sentinel_name(id), sig);
     match *action {
         SentinelAction::Commands(ref commands) => {
             let (context, commands) = (context.clone(), commands.clone());

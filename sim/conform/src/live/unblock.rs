@@ -7,8 +7,6 @@ use rebound_sim::client::Workload;
 use rebound_sim::valkey::NodeId;
 
 use super::context::LiveContext;
-use super::net::admin_connection::DirectConnection;
-use crate::answer::Resp;
 
 /// Timeout for each server, because a stopped one does not reply.
 const TIMEOUT: Duration = Duration::from_millis(200);
@@ -16,16 +14,12 @@ const TIMEOUT: Duration = Duration::from_millis(200);
 /// Unblocks every `BLPOP`, if the workload has any without a timeout.
 pub(crate) async fn unblock_pops(context: &LiveContext) {
     let endless = |workload: &Workload| workload.mix.blpop > 0 && workload.blpop_timeout.0 == 0;
-    if !context
-        .plan
-        .groups
-        .iter()
-        .any(|group| endless(&group.workload))
-    {
+    let mut groups = context.plan.groups.iter();
+    if !groups.any(|group| endless(&group.workload)) {
         return;
     }
     for node in context.ids() {
-        if context.node(node).server.borrow_mut().is_running() {
+        if context.is_running(node) {
             // The caller retries, so a server that does not reply now is asked again.
             let _ = tokio::time::timeout(TIMEOUT, unblock(context, node)).await;
         }
@@ -33,11 +27,9 @@ pub(crate) async fn unblock_pops(context: &LiveContext) {
 }
 
 async fn unblock(context: &LiveContext, node: NodeId) -> std::io::Result<()> {
-    let mut conn = DirectConnection::open(context.node(node).ports.own).await?;
-    let Resp::Bulk(clients) = conn.request("CLIENT LIST").await? else {
-        return Ok(());
-    };
-    for id in popping(&String::from_utf8_lossy(&clients)) {
+    let mut conn = context.connect(node).await?;
+    let clients = conn.request_text("CLIENT LIST").await?;
+    for id in popping(&clients.unwrap_or_default()) {
         conn.request(&format!("CLIENT UNBLOCK {id} TIMEOUT"))
             .await?;
     }

@@ -8,9 +8,9 @@ use serde::Serialize;
 
 use super::drive::LiveRun;
 use super::error::LiveError;
-use crate::agreement::observation;
+use crate::agreement::{Observation, difference, observation};
 use crate::observe::findings::{LiveFindings, check_live_support};
-use crate::{Difference, Observation};
+use crate::recording::ms;
 
 #[doc(hidden)]
 pub use crate::compat::verdict::*;
@@ -86,26 +86,14 @@ fn verdict(check: CheckId, live: &LiveFindings) -> (LiveVerdict, String) {
 
 /// Checks that the model has an equivalent for every reply of the real servers.
 pub fn check_replies(run: &LiveRun) -> Vec<Observation> {
-    let unknown = run.unknown.iter().map(|(at, what)| Difference {
-        at_ms: at.0 as f64 / 1e6,
-        recorded: what.clone(),
-        model: "has no such reply".to_owned(),
-    });
-    vec![observation(
-        "replies known to the model".to_owned(),
-        1,
-        unknown.collect(),
-    )]
+    let unknown = run.unknown.iter();
+    let unknown = unknown.map(|(at, what)| difference(ms(*at), what, "has no such reply"));
+    vec![observation("replies known to the model", 1, unknown)]
 }
 
 /// Returns the difference for a run that a server's exit or hang has ended. The model's servers do
 /// neither.
 pub fn aborted_run(error: &LiveError) -> Observation {
-    let difference = Difference {
-        at_ms: 0.0,
-        recorded: error.to_string(),
-        model: "they do".to_owned(),
-    };
-    let what = "whether the servers run to the end".to_owned();
-    observation(what, 1, vec![difference])
+    let differences = [difference(0.0, error.to_string(), "they do")];
+    observation("whether the servers run to the end", 1, differences)
 }

@@ -247,7 +247,7 @@ mod tests {
         let plan = rebound_sim::scenario::parse(text, "slow.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
         let envelope = Envelope::new(Arc::new(plan), behaviour, 20);
-        for seen in envelope.all_seen() {
+        for seen in envelope.observed_runs() {
             let states = |node: usize| seen.states[node].iter().map(|(_, state)| state.as_str());
             assert_eq!(
                 states(1).collect::<Vec<_>>(),
@@ -316,7 +316,7 @@ mod tests {
         let plan = rebound_sim::scenario::parse(text, "tie.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
         let envelope = Envelope::new(Arc::new(plan), behaviour, 40);
-        let promoted = envelope.all_seen().map(|seen| {
+        let promoted = envelope.observed_runs().map(|seen| {
             let is_primary = |node: &usize| {
                 let last = seen.states[*node].last();
                 last.is_some_and(|(_, state)| state == "primary")

@@ -5,6 +5,7 @@
 //! real behaviour lies within the range of the model's.
 
 pub mod cluster;
+mod containment;
 pub mod distributions;
 pub(crate) mod envelope;
 pub(crate) mod findings;

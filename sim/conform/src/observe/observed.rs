@@ -405,7 +405,7 @@ mod tests {
         let plan = rebound_sim::scenario::parse(text, "idle.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
         let envelope = Envelope::new(Arc::new(plan), behaviour, 5);
-        for seen in envelope.all_seen() {
+        for seen in envelope.observed_runs() {
             let states = seen.states[0].iter().map(|(_, state)| state.as_str());
             let passed = [
                 "primary",

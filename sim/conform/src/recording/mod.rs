@@ -60,6 +60,14 @@ impl RecordedLine {
         instants
     }
 
+    /// Returns the target node if this line sends the signal `name`.
+    pub(crate) fn signal_target(&self, name: &str) -> Option<&str> {
+        let LineEvent::Signal { node, sig } = &self.event else {
+            return None;
+        };
+        (sig == name).then_some(node)
+    }
+
     /// Returns the latency of an `op` or `probe` line, and zero for any other.
     pub(crate) fn latency(&self) -> f64 {
         if let LineEvent::Op { lat, .. } | LineEvent::Probe { lat, .. } = self.event {
@@ -497,4 +505,16 @@ pub(crate) fn run_name(recording: &[RecordedLine]) -> String {
         }) => format!("{label}, {variant} {n}"),
         Some(_) | None => "a recording".to_owned(),
     }
+}
+
+/// Returns the time of the `paired` line, or zero if there is none.
+pub(crate) fn paired_time(recording: &[RecordedLine]) -> f64 {
+    let is_paired = |line: &&RecordedLine| line.event == LineEvent::Paired;
+    recording.iter().find(is_paired).map_or(0.0, |line| line.t)
+}
+
+/// Returns the time of the `end` line.
+pub(crate) fn end_time(recording: &[RecordedLine]) -> Option<f64> {
+    let is_end = |line: &&RecordedLine| matches!(line.event, LineEvent::End { .. });
+    recording.iter().find(is_end).map(|line| line.t)
 }

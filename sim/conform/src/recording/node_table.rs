@@ -96,6 +96,12 @@ impl NodeTable {
         numbered.map(|(index, entry)| (NodeId(index as u16), entry))
     }
 
+    /// Returns all servers except `node`.
+    pub(crate) fn others(&self, node: NodeId) -> impl Iterator<Item = NodeId> + use<> {
+        let all = (0..self.servers.len() as u16).map(NodeId);
+        all.filter(move |other| *other != node)
+    }
+
     pub fn node(&self, name: &str) -> Option<NodeId> {
         let (id, _) = self.nodes().find(|(_, entry)| entry.name == name)?;
         Some(id)
@@ -122,6 +128,16 @@ impl NodeTable {
     /// Returns the server behind a proxy: `PB` is in front of `B`.
     pub(crate) fn behind_proxy(&self, proxy: &str) -> Option<NodeId> {
         self.node(proxy.strip_prefix('P')?)
+    }
+
+    /// Returns the lines of the proxy in front of `of`.
+    pub(crate) fn proxy_lines<'a>(
+        &'a self,
+        recording: &'a [RecordedLine],
+        of: NodeId,
+    ) -> impl Iterator<Item = &'a RecordedLine> {
+        let is_own = move |line: &&RecordedLine| self.behind_proxy(&line.who) == Some(of);
+        recording.iter().filter(is_own)
     }
 
     /// Returns the node that connects to the proxy of `of`: the `named` one, or else the only other

@@ -54,8 +54,7 @@ pub(crate) fn handshakes(
     to: NodeId,
 ) -> BTreeMap<u32, (Time, HandshakeLog)> {
     let mut links: BTreeMap<u32, (Time, String, String)> = BTreeMap::new();
-    let proxied = |line: &&RecordedLine| servers.behind_proxy(&line.who) == Some(to);
-    for line in recording.iter().filter(proxied) {
+    for line in servers.proxy_lines(recording, to) {
         if let LineEvent::PxAccept { link, .. } = &line.event {
             links.insert(*link, (instant(line.t), String::new(), String::new()));
         }
@@ -188,9 +187,7 @@ pub(crate) fn proxy_chunks<'a>(
     servers: &'a NodeTable,
     of: NodeId,
 ) -> impl Iterator<Item = ProxyChunk<'a>> {
-    let lines = recording.iter();
-    let lines = lines.filter(move |line| servers.behind_proxy(&line.who) == Some(of));
-    lines.filter_map(|line| {
+    servers.proxy_lines(recording, of).filter_map(|line| {
         let (link, dir, data, bytes, incoming) = match &line.event {
             LineEvent::Px { link, dir, data, n } => (link, dir, data, n, true),
             LineEvent::PxFwd { link, dir, data, n } => (link, dir, data, n, false),
@@ -215,9 +212,8 @@ pub(crate) fn openers(
     of: NodeId,
 ) -> BTreeMap<u32, NodeId> {
     let mut openers = BTreeMap::new();
-    for line in recording {
-        if servers.behind_proxy(&line.who) == Some(of)
-            && let LineEvent::PxAccept { link, from } = &line.event
+    for line in servers.proxy_lines(recording, of) {
+        if let LineEvent::PxAccept { link, from } = &line.event
             && let Some(from) = servers.opener(from.as_deref(), of)
         {
             openers.insert(*link, from);

@@ -14,7 +14,7 @@ use crate::recording::{LineEvent, RecordedHop, RecordedLine, instant, length};
 
 /// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum ClientSetup {
+pub enum ClientPreamble {
     /// No setup commands.
     Plain,
     /// `CLIENT CAPA redirect`.
@@ -23,12 +23,12 @@ pub enum ClientSetup {
     CapaReadOnly,
 }
 
-impl ClientSetup {
-    fn of(text: &str, index: usize) -> Result<ClientSetup, RecordingError> {
+impl ClientPreamble {
+    fn of(text: &str, index: usize) -> Result<ClientPreamble, RecordingError> {
         match text {
-            "plain" => Ok(ClientSetup::Plain),
-            "capa" => Ok(ClientSetup::Capa),
-            "capa+ro" => Ok(ClientSetup::CapaReadOnly),
+            "plain" => Ok(ClientPreamble::Plain),
+            "capa" => Ok(ClientPreamble::Capa),
+            "capa+ro" => Ok(ClientPreamble::CapaReadOnly),
             _ => Err(RecordingError::at(
                 index,
                 format!("the kind of client {}", quoted(text)),
@@ -39,9 +39,9 @@ impl ClientSetup {
 
     pub(crate) fn preamble(self) -> &'static [Command] {
         match self {
-            ClientSetup::Plain => &[],
-            ClientSetup::Capa => &[Command::ClientCapa],
-            ClientSetup::CapaReadOnly => &[Command::ClientCapa, Command::ReadOnly],
+            ClientPreamble::Plain => &[],
+            ClientPreamble::Capa => &[Command::ClientCapa],
+            ClientPreamble::CapaReadOnly => &[Command::ClientCapa, Command::ReadOnly],
         }
     }
 }
@@ -62,7 +62,7 @@ pub struct RecordedCommand {
     pub line: usize,
     /// The client's name.
     pub who: String,
-    pub kind: ClientSetup,
+    pub kind: ClientPreamble,
     pub text: String,
     /// The parsed command, or the reason that the model does not support it.
     pub command: Result<Command, String>,
@@ -273,7 +273,7 @@ fn read_command(
     Ok(RecordedCommand {
         line: index,
         who: line.who.clone(),
-        kind: ClientSetup::of(kind, index)?,
+        kind: ClientPreamble::of(kind, index)?,
         text: cmd.clone(),
         command: reader.command(cmd),
         issued: instant(*t0),
@@ -307,7 +307,7 @@ fn read_probe(
     };
     let at = instant(*t0);
     probe.opened_at = at;
-    let kind = ClientSetup::of(kind, index)?;
+    let kind = ClientPreamble::of(kind, index)?;
     for command in kind.preamble() {
         probe.requests.push(ProbeRequest {
             at,

@@ -81,10 +81,8 @@ pub enum ScriptAction {
     Stop(NodeId, bool),
     /// Kills a process.
     Kill(NodeId),
-    /// Sends a write and a `WAIT`, for a client that the recording omits.
-    Acknowledge(NodeId, [Command; 2]),
-    /// Sends a write, for a client that the recording omits.
-    Write(NodeId, Command),
+    /// Sends the commands of a client that the recording omits.
+    Inject(NodeId, Vec<Command>),
     /// Ends the playback.
     End,
 }
@@ -255,51 +253,34 @@ impl ReplayScript {
         node: NodeId,
     ) {
         let line = &recording[index];
-        match &line.event {
+        let actions = match &line.event {
             LineEvent::PxHold { dirs, .. } => {
                 let message = last_handshake_message(&recording[..index], servers, node, None);
                 self.wait_for_message(message, recording, None);
-                self.push(
-                    line,
-                    index,
-                    StepKind::Do(ScriptAction::Hold(node, dirs.clone())),
-                );
+                vec![ScriptAction::Hold(node, dirs.clone())]
             }
-            LineEvent::PxRelease { dirs, .. } => {
-                self.push(
-                    line,
-                    index,
-                    StepKind::Do(ScriptAction::Release(node, dirs.clone())),
-                );
-            }
+            LineEvent::PxRelease { dirs, .. } => vec![ScriptAction::Release(node, dirs.clone())],
             LineEvent::PxCut { link, why } => {
                 let message =
                     last_handshake_message(&recording[..index], servers, node, Some(*link));
                 // With `cutbefore`, the message itself was not forwarded.
-                let withheld = message
-                    .filter(|_| why == "cutbefore")
-                    .map(|message| vec![message.way]);
-                let hold = withheld.clone().map(|ways| ScriptAction::Hold(node, ways));
+                let withheld = message.filter(|_| why == "cutbefore");
+                let hold = withheld.map(|held| ScriptAction::Hold(node, vec![held.way]));
                 self.wait_for_message(message, recording, hold);
                 let from = openers(recording, servers, node).get(link).copied();
-                self.push(line, index, StepKind::Do(ScriptAction::Cut { node, from }));
-                if let Some(ways) = withheld {
-                    self.push(line, index, StepKind::Do(ScriptAction::Release(node, ways)));
-                }
+                let mut actions = vec![ScriptAction::Cut { node, from }];
+                actions.extend(withheld.map(|held| ScriptAction::Release(node, vec![held.way])));
+                actions
             }
-            LineEvent::PxRefuse => {
-                self.push(line, index, StepKind::Do(ScriptAction::Refuse(node, true)))
-            }
-            LineEvent::PxListen => {
-                self.push(line, index, StepKind::Do(ScriptAction::Refuse(node, false)))
-            }
-            LineEvent::PxDelay { ms, .. } => {
-                for way in [ProxyDirection::C2s, ProxyDirection::S2c] {
-                    let act = ScriptAction::Delay(node, way, length(*ms));
-                    self.push(line, index, StepKind::Do(act));
-                }
-            }
-            _ => {}
+            LineEvent::PxRefuse => vec![ScriptAction::Refuse(node, true)],
+            LineEvent::PxListen => vec![ScriptAction::Refuse(node, false)],
+            LineEvent::PxDelay { ms, .. } => [ProxyDirection::C2s, ProxyDirection::S2c]
+                .map(|way| ScriptAction::Delay(node, way, length(*ms)))
+                .into(),
+            _ => return,
+        };
+        for action in actions {
+            self.push(line, index, StepKind::Do(action));
         }
     }
 
@@ -354,11 +335,8 @@ impl ReplayScript {
 
     /// Inserts the inferred changes of proxy delays.
     pub fn delay(&mut self, delays: &[InferredDelay]) {
-        for delay in delays {
-            self.insert(
-                delay.at,
-                ScriptAction::Delay(delay.node, delay.way, delay.by),
-            );
+        for &InferredDelay { at, node, way, by } in delays {
+            self.insert(at, ScriptAction::Delay(node, way, by));
         }
     }
 
@@ -379,7 +357,7 @@ impl ReplayScript {
             let commands = ["SET seed again", "WAIT 1 1000"];
             let commands = commands.map(|text| reader.command(text));
             if let [Ok(set), Ok(wait)] = commands {
-                self.insert(*at, ScriptAction::Acknowledge(*node, [set, wait]));
+                self.insert(*at, ScriptAction::Inject(*node, vec![set, wait]));
             }
         }
     }
@@ -396,7 +374,7 @@ impl ReplayScript {
         let targets = targets.next();
         if let (Some(node), Ok(set)) = (targets, reader.command("SET left out")) {
             let before = Time(at.0.saturating_sub(Duration::millis(2).0));
-            self.insert(before, ScriptAction::Write(node, set));
+            self.insert(before, ScriptAction::Inject(node, vec![set]));
         }
     }
 

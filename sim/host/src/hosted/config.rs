@@ -2,14 +2,16 @@
 
 use rebound_engine::Duration;
 use rebound_sim::real::simulated_ip;
-use rebound_sim::scenario::request::{cluster_id, request};
-use rebound_sim::scenario::{MONITORED, Plan, SentinelPlan, ServerSetting};
+use rebound_sim::scenario::request::request;
+use rebound_sim::scenario::{Plan, SentinelPlan, ServerSetting};
 use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{AddressBook, Config, NodeId, Persistence};
 
 use super::addresses::{self, bus_port};
 use super::binary::Binary;
-use crate::config_files::{cluster_settings, millis, node_settings, nodes_conf};
+use crate::config_files::{
+    cluster_settings, millis, monitor_settings, node_settings, nodes_conf, sentinel_id,
+};
 
 pub(super) const CONFIG_FILE: &str = "server.conf";
 
@@ -142,58 +144,18 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &Binary) -> Vec<String> {
     lines
 }
 
-fn sentinel_id(sentinel: SentinelId) -> String {
-    cluster_id(NodeId(sentinel.0.into()))
-}
-
 fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<String> {
-    let config = &sentinels.config;
     let at = |process| {
         let address = addresses::of_process(plan, process);
         format!("{} {}", address.ip(), address.port())
     };
+    let nodes = (0..).map(NodeId).zip(&plan.nodes);
+    let replicas = nodes.filter(|(_, own)| own.replica_of == Some(sentinels.primary));
+    let replicas = replicas.map(|(node, _)| node);
+    let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
+    let password = has_password.then(|| quoted(password(plan)));
     let mut lines = vec![format!("sentinel myid {}", sentinel_id(id))];
-    let mut set =
-        |name: &str, value: String| lines.push(format!("sentinel {name} {MONITORED} {value}"));
-    set(
-        "monitor",
-        format!(
-            "{} {}",
-            at(InstanceId::Node(sentinels.primary)),
-            config.quorum
-        ),
-    );
-    set(
-        "down-after-milliseconds",
-        millis(config.down_after).to_string(),
-    );
-    set(
-        "failover-timeout",
-        millis(config.failover_timeout).to_string(),
-    );
-    set("parallel-syncs", config.parallel_syncs.to_string());
-    if let Some(period) = config.reboot_down_after {
-        set(
-            "master-reboot-down-after-period",
-            millis(period).to_string(),
-        );
-    }
-    if plan.nodes.iter().any(|node| node.config.requirepass) {
-        set("auth-pass", quoted(password(plan)));
-    }
-    if !sentinels.new {
-        for (node, own) in (0..).map(NodeId).zip(&plan.nodes) {
-            if own.replica_of == Some(sentinels.primary) {
-                set("known-replica", at(InstanceId::Node(node)));
-            }
-        }
-        for other in plan.sentinels().filter(|other| *other != id) {
-            set(
-                "known-sentinel",
-                format!("{} {}", at(InstanceId::Sentinel(other)), sentinel_id(other)),
-            );
-        }
-    }
+    lines.extend(monitor_settings(sentinels, id, replicas, password, at));
     lines
 }
 

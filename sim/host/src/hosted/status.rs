@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{
-    Addr, AddressBook, FailoverState, HASH_SLOTS, LinkState, NodeId, ReplicationStatus, Role,
-    SlotClaim,
-};
+use rebound_sim::valkey::{Addr, AddressBook, HASH_SLOTS, NodeId, ReplicationStatus, SlotClaim};
 
 use super::addresses;
+use crate::info;
 
 /// Returns the commands whose replies make up a [`NodeStatus`]. Redis 6.2 takes one section at a time.
 pub(super) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
@@ -103,10 +101,7 @@ impl ClusterNodesLine {
 impl NodeStatus {
     /// Parses the concatenated replies of node `me` to the [`queries`].
     pub(super) fn parse(plan: &Plan, me: NodeId, text: &str) -> Option<NodeStatus> {
-        let fields: BTreeMap<&str, &str> = text
-            .lines()
-            .filter_map(|line| line.split_once(':'))
-            .collect();
+        let fields = info::fields(text);
         let field = |name: &str| fields.get(name).copied();
         let number = |name: &str| field(name)?.parse::<u64>().ok();
         let members: BTreeMap<NodeId, ClusterNodesLine> = text
@@ -115,20 +110,7 @@ impl NodeStatus {
             .collect();
         // A restarted cluster replica calls itself a primary in `INFO` until its first cron.
         let in_cluster = members.get(&me).and_then(|myself| myself.primary);
-        let is_replica = field("role")? != "master" || in_cluster.is_some();
         let primary = field("master_host").and_then(|host| addresses::lookup(plan, host));
-        let link = match (
-            field("master_link_status"),
-            number("master_sync_in_progress"),
-        ) {
-            _ if !is_replica => LinkState::None,
-            (Some("up"), _) => LinkState::Up,
-            (_, Some(1)) => LinkState::Sync,
-            _ => LinkState::Down,
-        };
-        let states = [FailoverState::WaitForSync, FailoverState::InProgress];
-        let failover =
-            (states.into_iter()).find(|state| field("master_failover_state") == Some(state.name()));
         let keys = field("db0").and_then(|counts| {
             counts
                 .strip_prefix("keys=")?
@@ -139,15 +121,7 @@ impl NodeStatus {
         });
         let previous = field("master_replid2").zip(number("second_repl_offset"));
         Some(NodeStatus {
-            belief: ReplicationStatus {
-                role: if is_replica {
-                    Role::Replica
-                } else {
-                    Role::Primary
-                },
-                failover: failover.unwrap_or_default(),
-                link,
-            },
+            belief: info::replication_status(&fields, in_cluster.is_some())?,
             primary: primary.or(in_cluster.map(AddressBook::of)),
             replid: field("master_replid")?.to_owned(),
             offset: number("master_repl_offset")?,
@@ -177,6 +151,8 @@ impl NodeStatus {
 
 #[cfg(test)]
 mod tests {
+    use rebound_sim::valkey::{LinkState, Role};
+
     use super::*;
     use rebound_sim::scenario::request::cluster_id;
 

@@ -58,6 +58,14 @@ impl DirectConnection {
         self.read_reply().await
     }
 
+    /// Like [`DirectConnection::request`], and returns the text of the reply if it is a bulk string.
+    pub(crate) async fn request_text(&mut self, text: &str) -> std::io::Result<Option<String>> {
+        let Resp::Bulk(bytes) = self.request(text).await? else {
+            return Ok(None);
+        };
+        Ok(Some(String::from_utf8_lossy(&bytes).into_owned()))
+    }
+
     pub(crate) fn local_port(&self) -> u16 {
         self.stream.local_addr().map_or(0, |address| address.port())
     }

@@ -1,10 +1,11 @@
 //! Identification of a server binary: its version, and the model's behaviour for that version.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::{BEHAVIOURS, Behaviour};
 
 use super::cleanup;
 use crate::live::error::LiveError;
@@ -34,17 +35,14 @@ impl ServerBinary {
         forced: Option<&'static Behaviour>,
     ) -> Result<ServerBinary, LiveError> {
         let shown = path.display();
-        let data = std::fs::metadata(path)
-            .map_err(|error| LiveError::new(format!("server {shown}: {error}")))?;
+        let failed = |why: &dyn Display| LiveError::new(format!("server {shown}: {why}"));
+        let data = std::fs::metadata(path).map_err(|error| failed(&error))?;
         if !data.is_file() {
-            let message = format!("server {shown}: is not a file; expected a valkey-server binary");
-            return Err(LiveError::new(message));
+            return Err(failed(&"is not a file; expected a valkey-server binary"));
         }
         // A relative path without a slash would be looked up in `PATH`.
-        let path = std::fs::canonicalize(path)
-            .map_err(|error| LiveError::new(format!("server {shown}: {error}")))?;
-        let output =
-            version(&path).map_err(|why| LiveError::new(format!("server {shown}: {why}")))?;
+        let path = std::fs::canonicalize(path).map_err(|error| failed(&error))?;
+        let output = version(&path).map_err(|why| failed(&why))?;
         let first = output.lines().next().unwrap_or("").trim().to_owned();
         let label = first
             .split_whitespace()
@@ -58,10 +56,7 @@ impl ServerBinary {
         };
         let behaviour = forced.or_else(|| Behaviour::of_server(&first));
         let Some(behaviour) = behaviour else {
-            let known: Vec<&str> = rebound_sim::valkey::BEHAVIOURS
-                .iter()
-                .map(|one| one.name)
-                .collect();
+            let known: Vec<&str> = BEHAVIOURS.iter().map(|one| one.name).collect();
             return Err(LiveError::new(format!(
                 "server {shown}: the model has no behaviour for version {label}; there are {}; \
                  --behaviour NAME compares it with one of them anyway",

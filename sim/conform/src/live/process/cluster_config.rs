@@ -5,16 +5,12 @@
 //! (`Cluster::form`).
 
 use rebound_engine::Duration;
-use rebound_host::config_files;
+use rebound_host::config_files::{self, millis};
 use rebound_sim::scenario::{ClusterPlan, Plan};
 use rebound_sim::valkey::{Config, NodeId};
 
 use super::binary::ServerBinary;
 use super::ports::{BusPorts, ServerPorts};
-
-pub(crate) fn millis(span: Duration) -> u64 {
-    span.as_nanos() / 1_000_000
-}
 
 /// Returns a node's initial `nodes.conf` (`clusterSaveConfig`, `clusterGenNodeDescription`, 8.0.1,
 /// cluster_legacy.c). `with_shards` adds shard IDs.

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::fs::File;
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::SystemTime;
 
@@ -50,17 +50,13 @@ impl LiveProcess {
     pub fn new(
         binary: &ServerBinary,
         (plan, node): (&Plan, NodeId),
-        root: &std::path::Path,
+        root: &Path,
         ports: ServerPorts,
         begins: InitialTopology,
     ) -> Result<LiveProcess, LiveError> {
         let saves = has_shutdown(plan);
         let plan = &plan.nodes[usize::from(node.0)];
         let folder = root.join(&plan.name);
-        let failed = |error: std::io::Error| {
-            LiveError::new(format!("cannot write {}: {error}", folder.display()))
-        };
-        std::fs::create_dir_all(&folder).map_err(failed)?;
         let mut lines = configuration(plan, &folder, ports, binary.is_at_least(7, 0));
         if saves && plan.config.persistence != Persistence::None {
             // This save point is never reached, but having one makes `SHUTDOWN` save.
@@ -75,12 +71,11 @@ impl LiveProcess {
             (InitialTopology::InCluster(nodes), Some(bus)) => {
                 lines.extend(cluster_config::directives(&plan.config, ports, bus, binary));
                 first_arguments.extend(cluster_config::startup_arguments(&plan.config));
-                std::fs::write(folder.join("nodes.conf"), nodes).map_err(failed)?;
+                write_file(&folder, "nodes.conf", &nodes)?;
             }
             (InitialTopology::Following(None), _) | (InitialTopology::InCluster(_), None) => {}
         }
-        let text = lines.join("\n") + "\n";
-        std::fs::write(folder.join("server.conf"), text).map_err(failed)?;
+        write_file(&folder, "server.conf", &(lines.join("\n") + "\n"))?;
         Ok(LiveProcess {
             name: plan.name.clone(),
             ports,
@@ -99,18 +94,14 @@ impl LiveProcess {
     pub(crate) fn sentinel(
         binary: &ServerBinary,
         name: String,
-        root: &std::path::Path,
+        root: &Path,
         ports: ServerPorts,
         lines: &[String],
     ) -> Result<LiveProcess, LiveError> {
         let folder = root.join(&name);
         let mut text = lines.join("\n") + "\n";
         let _ = writeln!(text, "dir {}", quoted(&folder));
-        let made = std::fs::create_dir_all(&folder)
-            .and_then(|()| std::fs::write(folder.join("server.conf"), text));
-        made.map_err(|error| {
-            LiveError::new(format!("cannot write {}: {error}", folder.display()))
-        })?;
+        write_file(&folder, "server.conf", &text)?;
         Ok(LiveProcess {
             name,
             ports,
@@ -257,6 +248,13 @@ impl Drop for LiveProcess {
     }
 }
 
+/// Writes a file in a process's directory, which is created if necessary.
+fn write_file(folder: &Path, name: &str, text: &str) -> Result<(), LiveError> {
+    let written =
+        std::fs::create_dir_all(folder).and_then(|()| std::fs::write(folder.join(name), text));
+    written.map_err(|error| LiveError::new(format!("cannot write {}: {error}", folder.display())))
+}
+
 /// Seconds in a quarter of an hour. Logs use local time, and all time zones agree modulo this.
 const QUARTER: u64 = 15 * 60;
 
@@ -298,7 +296,7 @@ fn has_shutdown(plan: &Plan) -> bool {
 /// exits on an unknown option.
 fn configuration(
     plan: &NodePlan,
-    folder: &std::path::Path,
+    folder: &Path,
     ports: ServerPorts,
     since_7_0: bool,
 ) -> Vec<String> {
@@ -328,7 +326,7 @@ fn configuration(
 }
 
 /// Quotes a path for a configuration file.
-fn quoted(path: &std::path::Path) -> String {
+fn quoted(path: &Path) -> String {
     format!(
         "\"{}\"",
         path.display()

@@ -2,7 +2,6 @@
 //! their handshakes, to observe them and to fire triggers.
 
 use std::cell::{Cell, RefCell};
-use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use rebound_sim::valkey::{FailoverState, NodeId, Role};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, mpsc};
 
-use super::tcp::{self, await_handshake, reset_both_ends};
+use super::tcp::{self, ProxyRoute};
 use crate::answer::Resp;
 use crate::live::context::node_letter;
 use crate::live::net::listener::ProxyListener;
@@ -86,12 +85,8 @@ pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: Proxy
             continue;
         };
         if let Some(sentinel) = context.connecting_sentinel(peer.ip()) {
-            let link = tcp::ProxyRoute {
-                number: 0,
-                ends: (context.plan.sentinel_host(sentinel), context.host(node)),
-                who: None,
-                port: context.node(node).ports.own,
-            };
+            let ends = (context.plan.sentinel_host(sentinel), context.host(node));
+            let link = ProxyRoute::unrecorded(ends, context.node(node).ports.own);
             tokio::task::spawn_local(tcp::forward_connection(context.clone(), link, stream));
             continue;
         }
@@ -166,73 +161,26 @@ async fn forward_connection(
     link: ReplicationConnection,
     near: TcpStream,
 ) {
-    let context = timeline.context.clone();
+    let context = &timeline.context;
     let who = format!("P{}", node_letter(link.to));
-    let record = |event| context.record_line(&who, event);
-    let number = link.number;
-    let ends = (context.host(link.from), context.host(link.to));
-    let held = context.paths.open(ends.0, ends.1);
+    let route = ProxyRoute {
+        number: link.number,
+        ends: (context.host(link.from), context.host(link.to)),
+        who: Some(who.clone()),
+        port: context.node(link.to).ports.own,
+    };
+    let held = context.paths.open(route.ends.0, route.ends.1);
     await_replies(link.triggered.take()).await;
-    let Some(first) = await_handshake(context.route(ends), &near).await else {
-        let dir = ProxyDirection::C2s;
-        record(LineEvent::PxClose { link: number, dir });
-        return;
-    };
-    let to = (Ipv4Addr::LOCALHOST, context.node(link.to).ports.own);
-    let far = match TcpStream::connect(to).await {
-        Ok(far) => far,
-        Err(error) => {
-            let err = error.to_string();
-            record(LineEvent::PxTargetError { link: number, err });
-            // A reset is the closest that a proxy can come to refusing the connection.
-            let _ = near.set_zero_linger();
-            return;
-        }
-    };
-    // Disable Nagle's algorithm, so that each write is sent at once.
-    let _ = (near.set_nodelay(true), far.set_nodelay(true));
-    let done = forward_both_lanes(&timeline, &link, &who, (first, &near), &far);
     let reset = async {
         tokio::select! {
             () = held.reset.notified() => {}
             () = link.sender_killed.notified() => {}
         }
     };
-    tokio::select! {
-        biased;
-        () = reset => {
-            let why = "cut".to_owned();
-            record(LineEvent::PxCut { link: number, why });
-            reset_both_ends(context.route(ends), near, far).await;
-        }
-        dir = done => {
-            record(LineEvent::PxClose { link: number, dir });
-        }
-    }
-}
-
-/// Forwards both directions until one end closes, and returns the direction of the close.
-async fn forward_both_lanes(
-    timeline: &LiveTimeline,
-    link: &ReplicationConnection,
-    who: &str,
-    near: (Vec<u8>, &TcpStream),
-    far: &TcpStream,
-) -> ProxyDirection {
-    let back = near.1;
-    let ends = (
-        timeline.context.host(link.from),
-        timeline.context.host(link.to),
-    );
-    let [there, here] = timeline.context.route(ends).lanes();
-    let forward = forward_lane(timeline, link, who, there, near, far);
-    let far = (Vec::new(), far);
-    let backward = forward_lane(timeline, link, who, here, far, back);
-    tokio::select! {
-        biased;
-        () = forward => ProxyDirection::C2s,
-        () = backward => ProxyDirection::S2c,
-    }
+    tcp::relay_connection(context, &route, near, reset, async |lane, from, to| {
+        forward_lane(&timeline, &link, &who, lane, from, to).await;
+    })
+    .await;
 }
 
 async fn forward_lane(
@@ -244,13 +192,9 @@ async fn forward_lane(
     to: &TcpStream,
 ) {
     let context = &timeline.context;
-    let dir = match lane.way {
-        Direction::Forward => ProxyDirection::C2s,
-        Direction::Backward => ProxyDirection::S2c,
-    };
-    let (source, target) = match lane.way {
-        Direction::Forward => (context.node(link.from), context.node(link.to)),
-        Direction::Backward => (context.node(link.to), context.node(link.from)),
+    let (dir, source, target) = match lane.way {
+        Direction::Forward => (ProxyDirection::C2s, link.from, link.to),
+        Direction::Backward => (ProxyDirection::S2c, link.to, link.from),
     };
     let (sender, receiver) = mpsc::unbounded_channel();
     let collected = collect(lane, from, sender, async |bytes| {
@@ -270,9 +214,9 @@ async fn forward_lane(
             // The proxy's kernel acknowledged it at once, so emulate the round trip.
             lane.route.round_trip().await;
         }
-        let was_running = source.server.borrow_mut().is_running();
+        let was_running = context.is_running(source);
         await_replies(before_forwarding(timeline, link, &items)).await;
-        if was_running && !source.server.borrow_mut().is_running() {
+        if was_running && !context.is_running(source) {
             // A step that this message triggered has killed its sender, so it is never sent.
             link.sender_killed.notify_one();
             std::future::pending::<()>().await;
@@ -291,7 +235,7 @@ async fn forward_lane(
             context.record_line(who, event);
         }
         // A dead process's socket still accepts data for a moment.
-        if target.server.borrow_mut().is_running() {
+        if context.is_running(target) {
             after_forwarding(timeline, link, chunk.note);
         }
         Ok(())
@@ -360,28 +304,22 @@ fn before_forwarding(
     items: &[HandshakeItem],
 ) -> Vec<ReplySignal> {
     let mut due = Vec::new();
+    let sends = |node, message| timeline.trigger(Trigger::Sends(node, message));
     for each in items {
         match each {
             HandshakeItem::Request("PSYNC FAILOVER") => {
-                due.extend(
-                    timeline.trigger(Trigger::Sends(link.from, TriggerMessage::PsyncFailover)),
-                );
+                due.extend(sends(link.from, TriggerMessage::PsyncFailover));
             }
             HandshakeItem::Request("PING") if link.hands_over => {
-                due.extend(
-                    timeline.trigger(Trigger::Sends(link.from, TriggerMessage::HandshakePing)),
-                );
+                due.extend(sends(link.from, TriggerMessage::HandshakePing));
             }
             HandshakeItem::Request(_) => {}
             HandshakeItem::Reply(text) if link.asked_failover.get() => {
                 // The target has certainly received the request, and its reply is not delivered
                 // yet.
-                let (taken, sent) = (
-                    TriggerMessage::PsyncFailover,
-                    TriggerMessage::PsyncFailoverReply,
-                );
-                due.extend(timeline.trigger(Trigger::Receives(link.to, taken)));
-                due.extend(timeline.trigger(Trigger::Sends(link.to, sent)));
+                let received = Trigger::Receives(link.to, TriggerMessage::PsyncFailover);
+                due.extend(timeline.trigger(received));
+                due.extend(sends(link.to, TriggerMessage::PsyncFailoverReply));
                 if text == "+CONTINUE" || text == "+FULLRESYNC" {
                     due.extend(timeline.role(link.to, Role::Primary, timeline.context.now()));
                 }
@@ -402,6 +340,7 @@ fn after_forwarding(
     let at = context.scenario_time();
     let ends = (link.from, link.to);
     let number = u64::from(link.number);
+    let observed = || context.observed.borrow_mut();
     for each in items {
         match each {
             HandshakeItem::Request(what) => {
@@ -409,24 +348,16 @@ fn after_forwarding(
                     link.asked_failover.set(true);
                 }
                 if let Some(at) = at {
-                    context
-                        .observed
-                        .borrow_mut()
-                        .record_request(at, ends, number, what);
+                    observed().record_request(at, ends, number, what);
                 }
             }
             HandshakeItem::Reply(text) => {
                 if let Some(at) = at {
-                    context
-                        .observed
-                        .borrow_mut()
-                        .record_reply(at, ends, number, text);
+                    observed().record_reply(at, ends, number, text);
                 }
                 if link.asked_failover.get() {
-                    timeline.trigger(Trigger::Receives(
-                        link.from,
-                        TriggerMessage::PsyncFailoverReply,
-                    ));
+                    let reply = TriggerMessage::PsyncFailoverReply;
+                    timeline.trigger(Trigger::Receives(link.from, reply));
                 }
             }
         }

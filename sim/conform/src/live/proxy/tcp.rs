@@ -26,6 +26,18 @@ pub(crate) struct ProxyRoute {
     pub port: u16,
 }
 
+impl ProxyRoute {
+    /// Returns the parameters of a connection that the recording omits.
+    pub(crate) fn unrecorded(ends: (HostId, HostId), port: u16) -> ProxyRoute {
+        ProxyRoute {
+            number: 0,
+            ends,
+            who: None,
+            port,
+        }
+    }
+}
+
 /// Accepts connections until the run ends. `link_from` maps a peer address to its connection's
 /// parameters, or to `None` to close the connection.
 ///
@@ -60,6 +72,19 @@ pub(crate) async fn forward_connection(
     near: TcpStream,
 ) {
     let held = context.paths.open(link.ends.0, link.ends.1);
+    let reset = async { held.reset.notified().await };
+    relay_connection(&context, &link, near, reset, forward_lane).await;
+}
+
+/// Connects to the process behind the proxy and runs `forward_lane` for each direction, until one
+/// end closes or `reset` completes.
+pub(super) async fn relay_connection(
+    context: &LiveContext,
+    link: &ProxyRoute,
+    near: TcpStream,
+    reset: impl Future<Output = ()>,
+    forward_lane: impl AsyncFn(RelayLane<'_>, (Vec<u8>, &TcpStream), &TcpStream),
+) {
     let route = context.route(link.ends);
     let record = |event| {
         if let Some(who) = &link.who {
@@ -77,11 +102,12 @@ pub(crate) async fn forward_connection(
         Err(error) => {
             let err = error.to_string();
             record(LineEvent::PxTargetError { link: number, err });
-            // The process has started but is not listening yet.
+            // A reset is the closest that a proxy can come to refusing the connection.
             let _ = near.set_zero_linger();
             return;
         }
     };
+    // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = (near.set_nodelay(true), far.set_nodelay(true));
     let [there, here] = route.lanes();
     let ended = async {
@@ -93,7 +119,7 @@ pub(crate) async fn forward_connection(
     };
     tokio::select! {
         biased;
-        () = held.reset.notified() => {
+        () = reset => {
             let why = "cut".to_owned();
             record(LineEvent::PxCut { link: number, why });
             reset_both_ends(route, near, far).await;
@@ -112,7 +138,7 @@ async fn forward_lane(lane: RelayLane<'_>, from: (Vec<u8>, &TcpStream), to: &Tcp
 }
 
 /// Resets both ends of a connection, each after its direction's latency. Data in flight is lost.
-pub(crate) async fn reset_both_ends(route: RelayPath<'_>, near: TcpStream, far: TcpStream) {
+async fn reset_both_ends(route: RelayPath<'_>, near: TcpStream, far: TcpStream) {
     let [forward, backward] = route.lanes();
     let far = async {
         forward.pass().await;
@@ -129,7 +155,7 @@ pub(crate) async fn reset_both_ends(route: RelayPath<'_>, near: TcpStream, far: 
 
 /// Waits for the emulated TCP handshake, although the real one with the proxy has succeeded.
 /// Returns the bytes received meanwhile, or `None` if the connecting side has given up.
-pub(crate) async fn await_handshake(route: RelayPath<'_>, near: &TcpStream) -> Option<Vec<u8>> {
+async fn await_handshake(route: RelayPath<'_>, near: &TcpStream) -> Option<Vec<u8>> {
     let mut open = std::pin::pin!(route.handshake());
     let mut received = Vec::new();
     let mut buffer = [0; 4096];

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, POLL};
 use crate::agreement::{Difference, Observation, difference, observation};
+use crate::observe::containment::{StepDuration, event_differences};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
 };
@@ -80,40 +81,22 @@ impl KeyedRun<'_> {
             keyed,
         }
     }
+
+    fn events(&self) -> Vec<(String, Millis)> {
+        Vec::from_iter(self.keyed.iter().map(|(key, m)| (key.clone(), m.at)))
+    }
 }
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn compare_events(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
-    let in_model: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
-    let always = in_model.iter().filter(|key| {
-        let mut runs = model.iter();
-        runs.all(|run| run.at.contains_key(**key))
+    let differences = recorded.iter().flat_map(|run| {
+        let slack = run.history.late + POLL + DELAYED_ACK;
+        let is_due = |latest| latest + slack < run.history.end;
+        let in_model = model.iter().flat_map(KeyedRun::events);
+        event_differences(&run.events(), in_model, model.len(), is_due)
     });
-    // The latest time at which each of these events occurs in any model run.
-    let always: Vec<(&String, Millis)> = always
-        .map(|key| {
-            let at = model.iter().map(|run| run.at[*key].at);
-            (*key, at.fold(0.0, Millis::max))
-        })
-        .collect();
-    let mut differences = Vec::new();
-    let mut compared = 0;
-    for run in recorded {
-        compared += run.at.len();
-        for (key, milestone) in &run.keyed {
-            if !in_model.contains(key) {
-                differences.push(difference(milestone.at, key, "never"));
-            }
-        }
-        for (key, latest) in &always {
-            let slack = run.history.late + POLL + DELAYED_ACK;
-            if !run.at.contains_key(*key) && latest + slack < run.history.end {
-                let real = format!("missing: {key}");
-                differences.push(difference(*latest, real, "in every run, by this time"));
-            }
-        }
-    }
-    observation("node events".to_owned(), compared, differences)
+    let compared = recorded.iter().map(|run| run.at.len()).sum();
+    observation("node events", compared, differences)
 }
 
 /// Compares the share of runs in which each event occurs.
@@ -130,14 +113,11 @@ fn compare_frequencies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Obs
         let share = (in_model as f64 + 1.0) / (model.len() as f64 + 2.0);
         if binomial_p_value(real, all, share) * (keys.len() as f64) < SIGNIFICANCE {
             let real = format!("{key}: in {real} of {all}");
-            differences.push(difference(
-                0.0,
-                real,
-                format!("in {in_model} of {}", model.len()),
-            ));
+            let in_model = format!("in {in_model} of {}", model.len());
+            differences.push(difference(0.0, real, in_model));
         }
     }
-    observation("event frequencies".to_owned(), keys.len(), differences)
+    observation("event frequencies", keys.len(), differences)
 }
 
 /// Returns the largest gap at which two milestones may have been recorded in the wrong order.
@@ -165,18 +145,15 @@ fn compare_order(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observati
                     continue;
                 }
                 let most = model.iter().filter_map(between).reduce(Millis::max);
-                if most.is_some_and(|most| most < 0.0) {
+                if let Some(most) = most.filter(|most| *most < 0.0) {
                     let real = format!("{first}, then {then} {recorded:.0} ms later");
-                    let always = format!(
-                        "in the opposite order, by at least {:.1} ms",
-                        -most.unwrap_or(0.0)
-                    );
+                    let always = format!("in the opposite order, by at least {:.1} ms", -most);
                     differences.push(difference(later.at, real, always));
                 }
             }
         }
     }
-    observation("order of events".to_owned(), compared, differences)
+    observation("order of events", compared, differences)
 }
 
 /// Checks that each node's sequence of failover steps occurs in some model run.
@@ -189,26 +166,14 @@ fn compare_takeovers(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Obser
         let steps = steps.map(|(key, _)| key.strip_prefix(node).unwrap_or(key).trim_start());
         Vec::from_iter(steps).join(", ")
     };
-    let (mut compared, mut differences) = (0, Vec::new());
-    for run in recorded {
-        for node in run.history.nodes.keys() {
-            let of = |run: &KeyedRun<'_>| steps(run, node);
-            let what = format!("{node} ");
-            let (one, more) = compare_values(&what, std::slice::from_ref(run), model, of);
-            compared += one;
-            differences.extend(more);
-        }
-    }
-    observation("steps of each takeover".to_owned(), compared, differences)
-}
-
-/// The time from a cause to the milestone that it leads to.
-struct StepDuration {
-    what: String,
-    at: Millis,
-    took: Millis,
-    /// Measurement error of `took` on a machine without lag.
-    slack: Millis,
+    let differences = recorded.iter().flat_map(|run| {
+        let nodes = run.history.nodes.keys();
+        nodes.filter_map(move |node| {
+            compare_value(&format!("{node} "), run, model, |run| steps(run, node))
+        })
+    });
+    let compared = recorded.iter().map(|run| run.history.nodes.len()).sum();
+    observation("steps of each takeover", compared, differences)
 }
 
 /// Returns the time from its cause for each milestone that has one.
@@ -297,22 +262,14 @@ fn compare_phases(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observat
     let mut compared = 0;
     for run in recorded {
         for phase in phases_of(run) {
-            let Some((least, most)) = modelled
-                .get(&phase.what)
-                .and_then(|all| expected_range(all))
-            else {
-                continue;
-            };
-            compared += 1;
-            let slack = phase.slack + run.history.late;
-            if phase.took < least - slack || phase.took > most + slack {
-                let real = format!("{} after {:.0} ms", phase.what, phase.took);
-                let in_model = format!("after {least:.0} to {most:.0} ms");
-                differences.push(difference(phase.at, real, in_model));
+            let in_model = modelled.get(&phase.what);
+            if let Some(range) = in_model.and_then(|all| expected_range(all)) {
+                compared += 1;
+                differences.extend(phase.outside(range, run.history.late));
             }
         }
     }
-    observation("how long each step takes".to_owned(), compared, differences)
+    observation("how long each step takes", compared, differences)
 }
 
 /// Returns the election delays that replicas chose, by replica rank and failed primary rank.
@@ -354,40 +311,34 @@ fn compare_delays(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observat
             || kuiper_p_value(&real, in_model, LOG_RESOLUTION) < SIGNIFICANCE
         {
             let of = format!("rank {rank}, primary rank {primaries}");
-            differences.push(difference(
-                0.0,
-                format!("{of}: {}", describe(&real)),
-                describe(in_model),
-            ));
+            let real = format!("{of}: {}", describe(&real));
+            differences.push(difference(0.0, real, describe(in_model)));
         }
     }
-    observation("delays of elections".to_owned(), compared, differences)
+    observation("delays of elections", compared, differences)
 }
 
-/// Checks that the value of `of` for each recorded run is also its value for some model run.
-fn compare_values(
+/// Checks that the value of `of` for a recorded run is also its value for some model run.
+fn compare_value(
     what: &str,
-    recorded: &[KeyedRun<'_>],
+    run: &KeyedRun<'_>,
     model: &[KeyedRun<'_>],
     of: impl Fn(&KeyedRun<'_>) -> String,
-) -> (usize, Vec<Difference>) {
+) -> Option<Difference> {
     let in_model: BTreeSet<String> = model.iter().map(&of).collect();
-    let differences = recorded.iter().filter_map(|run| {
-        let real = of(run);
-        let all = Vec::from_iter(in_model.iter().take(3).map(String::as_str)).join(" | ");
-        (!in_model.contains(&real))
-            .then(|| difference(run.history.end, format!("{what}{real}"), all))
-    });
-    (recorded.len(), differences.collect())
+    let real = of(run);
+    let all = Vec::from_iter(in_model.iter().take(3).map(String::as_str)).join(" | ");
+    (!in_model.contains(&real)).then(|| difference(run.history.end, format!("{what}{real}"), all))
 }
 
 fn compare_owners(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let owners = |run: &KeyedRun<'_>| Vec::from_iter(run.history.owners()).join(", ");
-    let (one, mut differences) = compare_values("", recorded, model, owners);
     let winners = |run: &KeyedRun<'_>| run.history.winners();
-    let (other, more) = compare_values("by epoch: ", recorded, model, winners);
-    differences.extend(more);
-    observation("final slot owners".to_owned(), one + other, differences)
+    let runs = || recorded.iter();
+    let owners = runs().filter_map(|run| compare_value("", run, model, owners));
+    let winners = runs().filter_map(|run| compare_value("by epoch: ", run, model, winners));
+    let differences = owners.chain(winners);
+    observation("final slot owners", 2 * recorded.len(), differences)
 }
 
 fn compare_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
@@ -395,12 +346,9 @@ fn compare_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observa
         let replies = run.history.replies.iter();
         Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
     };
-    let (compared, differences) = compare_values("", recorded, model, replies);
-    observation(
-        "replies to CLUSTER FAILOVER".to_owned(),
-        compared,
-        differences,
-    )
+    let runs = recorded.iter();
+    let differences = runs.filter_map(|run| compare_value("", run, model, replies));
+    observation("replies to CLUSTER FAILOVER", recorded.len(), differences)
 }
 
 fn compare_client_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
@@ -413,11 +361,7 @@ fn compare_client_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> 
         let others: Vec<&str> = others.map(|(_, said)| said.as_str()).collect();
         difference(0.0, format!("{node}, {said}"), others.join(" | "))
     });
-    observation(
-        "answers to clients".to_owned(),
-        real.len(),
-        differences.collect(),
-    )
+    observation("answers to clients", real.len(), differences)
 }
 
 fn compare_redirects(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
@@ -426,8 +370,7 @@ fn compare_redirects(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Obser
     let describe = |most: u32| format!("{most} at most");
     let differences =
         (real > in_model).then(|| difference(0.0, describe(real), describe(in_model)));
-    let differences = Vec::from_iter(differences);
-    observation("redirects in a row".to_owned(), recorded.len(), differences)
+    observation("redirects in a row", recorded.len(), differences)
 }
 
 fn compare_outages(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
@@ -444,11 +387,8 @@ fn compare_outages(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observa
             };
             compared += 1;
             let slack = CLIENT_SLACK + 2.0 * run.history.late;
-            let was_down = run
-                .history
-                .milestones
-                .iter()
-                .any(|m| m.what == MilestoneKind::Down);
+            let mut milestones = run.history.milestones.iter();
+            let was_down = milestones.any(|m| m.what == MilestoneKind::Down);
             let longer = if was_down { STALE_NODE_OUTAGE } else { 0.0 };
             if *took < least - slack || *took > most + slack + longer {
                 let real = format!("no write to {shard}'s slots for {took:.0} ms");
@@ -457,5 +397,5 @@ fn compare_outages(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observa
             }
         }
     }
-    observation("how long writes fail".to_owned(), compared, differences)
+    observation("how long writes fail", compared, differences)
 }

@@ -8,7 +8,7 @@ use super::compare::compare_histories;
 use super::history::{ClusterHistory, MilestoneKind};
 use super::trace::ClusterTrace;
 use crate::agreement::Observation;
-use crate::recording::{LineEvent, RecordedLine};
+use crate::recording::{LineEvent, RecordedLine, paired_time};
 
 /// The observations that apply to a single live run. Step durations and the order of events across
 /// nodes also depend on the machine's scheduler. Replies to clients are compared by the envelope,
@@ -60,10 +60,7 @@ pub fn live_history(plan: &Plan, recording: &[RecordedLine]) -> ClusterHistory {
     let is_done =
         |line: &&RecordedLine| matches!(&line.event, LineEvent::Mark { what } if what != "healed");
     let first = recording.iter().find(is_done);
-    let begins = recording
-        .iter()
-        .find(|line| line.event == LineEvent::Paired);
-    let begins = first.or(begins).map_or(0.0, |line| line.t);
+    let begins = first.map_or_else(|| paired_time(recording), |line| line.t);
     // A live recording names the nodes by letters, in the plan's order.
     let name_of = |who: &str| {
         let node = match who.as_bytes() {

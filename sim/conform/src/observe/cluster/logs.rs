@@ -289,19 +289,13 @@ impl ClusterHistory {
             return;
         };
         let verb = verb(kind, cmd);
-        for RecordedHop(from, _, text) in hops {
-            self.words
-                .insert((name_of(from), describe_reply(&verb, text)));
-        }
-        for FailedAttempt(from, _, text) in errs {
-            if text.starts_with('-') {
-                self.words
-                    .insert((name_of(from), describe_reply(&verb, text)));
-            }
-        }
-        if let Some(text) = last.as_str() {
-            (self.words).insert((name_of(node), describe_reply(&verb, text)));
-        }
+        let redirects = hops.iter().map(|RecordedHop(by, _, text)| (by, &**text));
+        let failures = errs.iter().map(|FailedAttempt(by, _, text)| (by, &**text));
+        let errors = failures.filter(|(_, text)| text.starts_with('-'));
+        let last = last.as_str().map(|text| (node, text));
+        let describe = |(by, text): (&String, &str)| (name_of(by), describe_reply(&verb, text));
+        let replies = redirects.chain(errors).chain(last);
+        self.words.extend(replies.map(describe));
         // A recording may omit failed attempts, and then the chain length is unknown.
         if errs.len() as u32 == *nerr {
             self.redirects = self.redirects.max(longest_chain(hops, errs));

@@ -12,14 +12,12 @@ use super::history::ClusterHistory;
 use super::script::ClusterScript;
 use super::trace::ClusterTrace;
 use crate::agreement::{Observation, not_compared};
+use crate::observe::containment::compare_with_more_runs;
 use crate::observe::live_plan::use_loopback_tcp;
 use crate::recording::error::RecordingError;
 use crate::recording::{RecordedLine, run_name};
 
-/// The initial number of model runs.
-const INITIAL_RUNS: u64 = 20;
-/// The number of model runs doubles up to this limit while a difference remains, because real
-/// servers may show a behaviour that the model has in one run of a hundred.
+/// Limit on the model runs that one recording is compared with.
 const MAX_RUNS: u64 = 160;
 
 /// The total number of model runs that several recordings are compared with.
@@ -38,19 +36,10 @@ pub(crate) fn compare_any_recording(
         return Ok(skipped_lines(&script, Vec::new()));
     }
     let (history, unparsed) = recorded_history(recording, &script);
-    let mut model = Vec::new();
-    let mut observed = loop {
-        let known = model.len() as u64;
-        model.extend(model_histories(
-            &script,
-            behaviour,
-            known..INITIAL_RUNS.max(2 * known),
-        )?);
-        let observed = compare_histories(std::slice::from_ref(&history), &model);
-        if model.len() as u64 >= MAX_RUNS || !observed.iter().any(Observation::differs) {
-            break observed;
-        }
-    };
+    let run = |seeds| model_histories(&script, behaviour, seeds);
+    let mut observed = compare_with_more_runs(MAX_RUNS, run, |model| {
+        compare_histories(std::slice::from_ref(&history), model)
+    })?;
     observed.extend(skipped_lines(&script, unparsed));
     Ok(observed)
 }
@@ -72,11 +61,8 @@ pub fn compare_recordings(
         }
         recorded.push(recorded_history(recording, &script).0);
         let runs = POOLED_RUNS / recordings.len() as u64;
-        model.extend(model_histories(
-            &script,
-            behaviour,
-            index * runs..(index + 1) * runs,
-        )?);
+        let seeds = index * runs..(index + 1) * runs;
+        model.extend(model_histories(&script, behaviour, seeds)?);
     }
     Ok(compare_distributions(&recorded, &model))
 }
@@ -98,12 +84,8 @@ fn model_histories(
         let mut trace = ClusterTrace::default();
         Runner::new(plan.clone(), behaviour).run(run, &mut trace);
         let name = format!("the model's run {run}");
-        Ok(ClusterHistory::from_trace(
-            name,
-            &plan,
-            since,
-            trace.records(),
-        ))
+        let history = ClusterHistory::from_trace(name, &plan, since, trace.records());
+        Ok(history)
     };
     runs.map(run).collect()
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::observe::statistics::{Millis, min_median_max};
 use crate::recording::error::RecordingError;
-use crate::recording::{LineEvent, RecordedLine};
+use crate::recording::{LineEvent, RecordedLine, end_time, paired_time};
 
 /// The script of a cluster recording.
 pub struct ClusterScript {
@@ -57,24 +57,16 @@ impl ClusterScript {
     /// # Errors
     /// Fails if the recording has no action on the cluster.
     pub fn of(recording: &[RecordedLine]) -> Result<ClusterScript, RecordingError> {
-        let paired = recording
-            .iter()
-            .find(|line| line.event == LineEvent::Paired);
-        let paired = paired.map_or(0.0, |line| line.t);
-        let Some(begins) = recording
-            .iter()
-            .find(|line| line.t >= paired && is_action(line))
-        else {
+        let paired = paired_time(recording);
+        let mut running = recording.iter().filter(|line| line.t >= paired);
+        let Some(begins) = running.find(|line| is_action(line)) else {
             return Err(RecordingError::whole(
                 "no action on the cluster",
                 "a signal to a server, or the operator's CLUSTER FAILOVER",
             ));
         };
         let begins = begins.t;
-        let end = recording
-            .iter()
-            .find(|l| matches!(l.event, LineEvent::End { .. }));
-        let lasts = end.map_or(0.0, |line| line.t) - begins;
+        let lasts = end_time(recording).unwrap_or(0.0) - begins;
         let mut script = ClusterScript {
             begins,
             skipped: Vec::new(),
@@ -122,9 +114,8 @@ impl ClusterScript {
                     "SIGKILL" => self.add_step(at, json!({"crash": {"node": node}})),
                     "SIGSTOP" => {
                         let continued = |line: &&RecordedLine| {
-                            let resumes =
-                                |to: &str, sig: &str| to.to_lowercase() == node && sig == "SIGCONT";
-                            matches!(&line.event, LineEvent::Signal { node, sig } if resumes(node, sig))
+                            let target = line.signal_target("SIGCONT");
+                            target.is_some_and(|to| to.to_lowercase() == node)
                         };
                         let until = recording[index..].iter().find(continued);
                         let lasts = until.map_or(self.lasts - at, |until| until.t - line.t);
@@ -328,12 +319,9 @@ fn time(millis: Millis) -> String {
 /// Returns whether a server was killed just before.
 fn follows_kill(before: &[RecordedLine]) -> bool {
     let now = before.last().map_or(0.0, |line| line.t);
-    let recent = before
-        .iter()
-        .rev()
-        .take_while(|line| line.t > now - CLOSE_AFTER_KILL);
-    let mut recent = recent.map(|line| &line.event);
-    recent.any(|event| matches!(event, LineEvent::Signal { sig, .. } if sig == "SIGKILL"))
+    let lines = before.iter().rev();
+    let mut recent = lines.take_while(|line| line.t > now - CLOSE_AFTER_KILL);
+    recent.any(|line| line.signal_target("SIGKILL").is_some())
 }
 
 fn is_failover(command: &str) -> bool {

@@ -4,7 +4,7 @@ use rebound_sim::scenario::Plan;
 
 use super::MetricComparison;
 use super::measurements::{ClientCounter, RunMetric, TO_THE_END};
-use crate::Difference;
+use crate::agreement::{Difference, difference};
 
 impl RunMetric {
     /// Returns the title of the table row that the metric belongs to.
@@ -46,11 +46,8 @@ impl MetricComparison<'_> {
             _ => format!("p < {MIN_P_VALUE}"),
         };
         let (name, model) = (self.metric.name(), self.metric.describe(&self.model));
-        Difference {
-            at_ms: 0.0,
-            recorded: format!("{name}: {}", self.metric.describe(&self.real)),
-            model: format!("{model}, {p_value}"),
-        }
+        let real = format!("{name}: {}", self.metric.describe(&self.real));
+        difference(0.0, real, format!("{model}, {p_value}"))
     }
 }
 

@@ -98,7 +98,7 @@ fn compare_samples(
         |one: &&MetricComparison<'_>| one.probability.is_some_and(|p_value| p_value <= limit);
     rows.map(|row| {
         let differing = row.iter().filter(differs);
-        let differences = differing.map(MetricComparison::difference).collect();
+        let differences = differing.map(MetricComparison::difference);
         observation(what(&row[0]), row.len(), differences)
     })
     .collect()

@@ -20,8 +20,8 @@ use super::cluster::{self, ClusterHistory, ClusterTrace};
 use super::findings::{LiveFindings, check_live_support};
 use super::live_plan::{after_warm_up, with_jitter};
 use super::observed::ObservedRun;
-use super::sentinels;
-use crate::agreement::{Difference, Observation, observation};
+use super::sentinels::{self, SentinelHistory, SentinelTrace};
+use crate::agreement::{Observation, difference, observation};
 use crate::recording::ms;
 
 /// A live run must show a command outcome that every model run has at least this often.
@@ -53,7 +53,7 @@ struct RunObserver {
     observed: ObservedRun,
     tolerant: Checks,
     cluster_trace: Option<ClusterTrace>,
-    sentinel_trace: Option<sentinels::SentinelTrace>,
+    sentinel_trace: Option<SentinelTrace>,
 }
 
 impl Sink for RunObserver {
@@ -96,7 +96,7 @@ pub struct Envelope {
     /// The history of each run, if the plan has a cluster.
     cluster_histories: Vec<ClusterHistory>,
     /// The history of each run, if the plan has Sentinels.
-    sentinel_histories: Vec<sentinels::SentinelHistory>,
+    sentinel_histories: Vec<SentinelHistory>,
 }
 
 impl Envelope {
@@ -124,8 +124,7 @@ impl Envelope {
         self.runs.len() as u64
     }
 
-    #[cfg(test)]
-    pub(crate) fn all_seen(&self) -> impl Iterator<Item = &ObservedRun> {
+    pub(crate) fn observed_runs(&self) -> impl Iterator<Item = &ObservedRun> {
         self.runs.iter().map(|run| &run.observed)
     }
 
@@ -143,24 +142,18 @@ impl Envelope {
                 observed: ObservedRun::new(&self.plan, begins),
                 tolerant: Checks::new(&self.tolerant, is_polled),
                 cluster_trace: plan.cluster.as_ref().map(|_| ClusterTrace::default()),
-                sentinel_trace: plan
-                    .sentinel
-                    .as_ref()
-                    .map(|_| sentinels::SentinelTrace::default()),
+                sentinel_trace: plan.sentinel.as_ref().map(|_| SentinelTrace::default()),
             };
             let report = self.runner.run(seed, &mut observer);
-            let RunObserver {
-                mut observed,
-                mut tolerant,
-                cluster_trace,
-                sentinel_trace,
-            } = observer;
-            let cluster_history = cluster_trace
-                .map(|cluster_trace| cluster::model_history(&plan, begins, seed, &cluster_trace));
-            self.cluster_histories.extend(cluster_history);
-            let sentinel_history = sentinel_trace
-                .map(|trace| sentinels::SentinelHistory::from_trace(&plan, begins, &trace.0));
-            self.sentinel_histories.extend(sentinel_history);
+            if let Some(trace) = &observer.cluster_trace {
+                let history = cluster::model_history(&plan, begins, seed, trace);
+                self.cluster_histories.push(history);
+            }
+            if let Some(trace) = &observer.sentinel_trace {
+                let history = SentinelHistory::from_trace(&plan, begins, &trace.0);
+                self.sentinel_histories.push(history);
+            }
+            let (mut observed, mut tolerant) = (observer.observed, observer.tolerant);
             observed.end();
             tolerant.end(&RunEnd {
                 at: Time(report.virtual_ns),
@@ -193,7 +186,7 @@ impl Envelope {
         findings: &LiveFindings,
         missed: &[usize],
         cluster_history: Option<&ClusterHistory>,
-        sentinel_history: Option<&sentinels::SentinelHistory>,
+        sentinel_history: Option<&SentinelHistory>,
     ) -> Vec<Observation> {
         let most = match self.plan.cluster {
             Some(_) => MAX_CLUSTER_SEEDS,
@@ -202,17 +195,11 @@ impl Envelope {
         loop {
             let mut found = self.compare_triggers(missed);
             found.extend(self.compare_observed(live, findings));
-            if let Some(cluster_history) = cluster_history {
-                found.extend(cluster::compare_live(
-                    cluster_history,
-                    &self.cluster_histories,
-                ));
+            if let Some(real) = cluster_history {
+                found.extend(cluster::compare_live(real, &self.cluster_histories));
             }
-            if let Some(sentinel_history) = sentinel_history {
-                found.extend(sentinels::compare_histories(
-                    sentinel_history,
-                    &self.sentinel_histories,
-                ));
+            if let Some(real) = sentinel_history {
+                found.extend(sentinels::compare_histories(real, &self.sentinel_histories));
             }
             if self.seeds() >= most || !found.iter().any(Observation::differs) {
                 return found;
@@ -255,17 +242,11 @@ impl Envelope {
             let without = without.count();
             let came = !missed.contains(&item);
             let differs = if came { without == runs } else { without == 0 };
-            let difference = || Difference {
-                at_ms: 0.0,
-                recorded: if came { "came" } else { "never came" }.to_owned(),
-                model: format!("came in {} of {runs} runs", runs - without),
-            };
-            let differences = differs.then(difference).into_iter().collect();
-            found.push(observation(
-                format!("timeline[{item}]: trigger"),
-                1,
-                differences,
-            ));
+            let real = if came { "came" } else { "never came" };
+            let model = format!("came in {} of {runs} runs", runs - without);
+            let what = format!("timeline[{item}]: trigger");
+            let differences = differs.then(|| difference(0.0, real, model));
+            found.push(observation(what, 1, differences));
         }
         found
     }
@@ -280,23 +261,15 @@ impl Envelope {
             entries.map(|(_, text)| text.clone()).collect()
         };
         let real = texts(live);
-        let modelled: BTreeSet<Vec<String>> =
-            self.runs.iter().map(|run| texts(&run.observed)).collect();
+        let modelled: BTreeSet<Vec<String>> = self.observed_runs().map(texts).collect();
         if real.is_empty() && modelled.iter().all(Vec::is_empty) {
             return None;
         }
-        let at = live
-            .operator
-            .get(&node)
-            .and_then(|entries| Some(entries.first()?.0));
-        let mut differences = Vec::new();
-        if !modelled.contains(&real) {
-            differences.push(Difference {
-                at_ms: ms(at.unwrap_or(Time::ZERO)),
-                recorded: real.join("; "),
-                model: alternatives(modelled.iter().map(|entries| entries.join("; "))),
-            });
-        }
+        let differences = (!modelled.contains(&real)).then(|| {
+            let first = live.operator.get(&node).and_then(|entries| entries.first());
+            let model = alternatives(modelled.iter().map(|entries| entries.join("; ")));
+            difference(first.map_or(0.0, |(at, _)| ms(*at)), real.join("; "), model)
+        });
         let what = format!("{}: replies to operator commands", self.name(node));
         Some(observation(what, real.len(), differences))
     }
@@ -306,79 +279,41 @@ impl Envelope {
     fn compare_states(&self, live: &ObservedRun, node: NodeId) -> Observation {
         let index = usize::from(node.0);
         let real: Vec<&str> = texts(&live.states[index]);
-        let mut differences = Vec::new();
-        let fits = |run: &ModelRun| {
-            let modelled = texts(&run.observed.states[index]);
+        let runs = || self.observed_runs().map(|run| &run.states[index]);
+        let mut unexpected = Vec::new();
+        let fits = |modelled: Vec<&str>| {
             modelled.last() == real.last() && is_subsequence(&real, &modelled)
         };
-        let at = live.states[index].first().map_or(Time::ZERO, |(at, _)| *at);
-        let model = || {
-            alternatives(
-                self.runs
-                    .iter()
-                    .map(|run| texts(&run.observed.states[index]).join(" > ")),
-            )
-        };
-        if !self.runs.iter().any(fits) {
-            differences.push(Difference {
-                at_ms: ms(at),
-                recorded: real.join(" > "),
-                model: model(),
-            });
+        if !runs().any(|states| fits(texts(states))) {
+            unexpected.push(real.join(" > "));
         }
-        let mut lasting: Option<BTreeSet<&str>> = None;
-        for run in &self.runs {
-            let states = &run.observed.states[index];
-            let long = states
-                .windows(2)
-                .filter(|pair| pair[1].0.since(pair[0].0) >= VISIBLE_DURATION);
-            let long: BTreeSet<&str> = long.map(|pair| pair[0].1.as_str()).collect();
-            lasting = Some(match lasting {
-                Some(known) => known.intersection(&long).copied().collect(),
-                None => long,
-            });
-        }
+        let lasting = runs().map(|states| lasting_states(states));
+        let lasting = lasting.reduce(|known, long| &known & &long);
         for state in lasting.unwrap_or_default() {
             if !real.contains(&state) {
-                differences.push(Difference {
-                    at_ms: ms(at),
-                    recorded: format!("never {state}"),
-                    model: model(),
-                });
+                unexpected.push(format!("never {state}"));
             }
         }
-        let what = format!(
-            "{}: role, failover state and link, in order",
-            self.name(node)
-        );
+        let at = live.states[index].first().map_or(0.0, |(at, _)| ms(*at));
+        let differences = unexpected.into_iter().map(|real| {
+            let model = alternatives(runs().map(|states| texts(states).join(" > ")));
+            difference(at, real, model)
+        });
+        let name = self.name(node);
+        let what = format!("{name}: role, failover state and link, in order");
         observation(what, real.len(), differences)
     }
 
     fn compare_final_states(&self, live: &ObservedRun) -> Observation {
         let words = |observed: &ObservedRun| {
-            let states = observed.last_states();
-            let named = self.plan.nodes.iter().zip(states);
-            let named: Vec<String> = named
-                .map(|(node, state)| format!("{} {state}", node.name))
-                .collect();
-            named.join("; ")
+            let states = self.plan.nodes.iter().zip(observed.last_states());
+            Vec::from_iter(states.map(|(node, state)| format!("{} {state}", node.name))).join("; ")
         };
         let real = words(live);
-        let modelled: BTreeSet<String> = self.runs.iter().map(|run| words(&run.observed)).collect();
-        let differences = if modelled.contains(&real) {
-            Vec::new()
-        } else {
-            vec![Difference {
-                at_ms: 0.0,
-                recorded: real,
-                model: alternatives(modelled.into_iter()),
-            }]
-        };
-        observation(
-            "final node states".to_owned(),
-            self.plan.nodes.len(),
-            differences,
-        )
+        let modelled: BTreeSet<String> = self.observed_runs().map(words).collect();
+        let differences = (!modelled.contains(&real))
+            .then(|| difference(0.0, real, alternatives(modelled.into_iter())));
+        observation("final node states", self.plan.nodes.len(), differences)
     }
 
     /// Compares handshakes. A connection may close early, so a live handshake must be a prefix of
@@ -391,11 +326,8 @@ impl Envelope {
     ) -> Option<Observation> {
         let entries = |observed: &ObservedRun| -> BTreeMap<String, Time> {
             let mut entries = BTreeMap::new();
-            for exchange in observed
-                .exchanges
-                .range((from, to, 0)..=(from, to, u64::MAX))
-            {
-                let exchange = exchange.1;
+            let links = (from, to, 0)..=(from, to, u64::MAX);
+            for (_, exchange) in observed.exchanges.range(links) {
                 for (what, words) in [("asks", &exchange.asks), ("is answered", &exchange.answers)]
                 {
                     if !words.is_empty() {
@@ -407,95 +339,57 @@ impl Envelope {
             entries
         };
         let real = entries(live);
-        let runs: Vec<BTreeMap<String, Time>> =
-            self.runs.iter().map(|run| entries(&run.observed)).collect();
+        let runs: Vec<BTreeMap<String, Time>> = self.observed_runs().map(entries).collect();
         let all: BTreeSet<&String> = runs.iter().flat_map(BTreeMap::keys).collect();
         if real.is_empty() && all.is_empty() {
             return None;
         }
         let begins = |text: &str, whole: &str| {
-            whole == text
-                || whole
-                    .strip_prefix(text)
-                    .is_some_and(|rest| rest.starts_with(','))
+            let rest = whole.strip_prefix(text);
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(','))
         };
         let mut differences = Vec::new();
         for (text, at) in &real {
             if !all.iter().any(|whole| begins(text, whole)) {
-                differences.push(Difference {
-                    at_ms: ms(*at),
-                    recorded: text.clone(),
-                    model: alternatives(all.iter().map(|text| (*text).clone())),
-                });
+                let model = alternatives(all.iter().copied().cloned());
+                differences.push(difference(ms(*at), text, model));
             }
         }
         for text in all {
             let always = runs.iter().all(|run| run.contains_key(text));
             let longer = all_longer(&runs, text);
             if always && !longer && !real.keys().any(|whole| begins(text, whole)) {
-                differences.push(Difference {
-                    at_ms: 0.0,
-                    recorded: alternatives(real.keys().cloned()),
-                    model: text.clone(),
-                });
+                differences.push(difference(0.0, alternatives(real.keys().cloned()), text));
             }
         }
-        let what = format!(
-            "{} to {}: handshake, in order",
-            self.name(from),
-            self.name(to)
-        );
+        let (from, to) = (self.name(from), self.name(to));
+        let what = format!("{from} to {to}: handshake, in order");
         Some(observation(what, real.len(), differences))
     }
 
     fn compare_commands(&self, live: &ObservedRun, group: usize) -> Observation {
-        let real = live
-            .commands
-            .iter()
-            .filter(|((of_group, _), _)| *of_group == group);
+        let runs = || self.observed_runs().map(|run| &run.commands);
         let mut differences = Vec::new();
         let mut total = 0;
-        for (key, outcome) in real {
+        for (key, outcome) in live.commands.iter().filter(|(key, _)| key.0 == group) {
             total += outcome.count;
-            if !self
-                .runs
-                .iter()
-                .any(|run| run.observed.commands.contains_key(key))
-            {
-                differences.push(Difference {
-                    at_ms: ms(outcome.first),
-                    recorded: format!("{} times {}", outcome.count, key.1),
-                    model: "in no run".to_owned(),
-                });
+            if !runs().any(|run| run.contains_key(key)) {
+                let real = format!("{} times {}", outcome.count, key.1);
+                differences.push(difference(ms(outcome.first), real, "in no run"));
             }
         }
-        let first = self.runs.first().map(|run| &run.observed.commands);
-        for (key, _) in first
-            .into_iter()
-            .flatten()
-            .filter(|((of_group, _), _)| *of_group == group)
-        {
-            let counts = self.runs.iter().map(|run| {
-                run.observed
-                    .commands
-                    .get(key)
-                    .map_or(0, |outcome| outcome.count)
-            });
+        let in_first_run = runs().take(1).flat_map(BTreeMap::keys);
+        for key in in_first_run.filter(|key| key.0 == group) {
+            let counts = runs().map(|run| run.get(key).map_or(0, |outcome| outcome.count));
             let least = counts.min().unwrap_or(0);
             if least >= MIN_OCCURRENCES && !live.commands.contains_key(key) {
-                differences.push(Difference {
-                    at_ms: 0.0,
-                    recorded: "never".to_owned(),
-                    model: format!("in each run, at least {least} times {}", key.1),
-                });
+                let model = format!("in each run, at least {least} times {}", key.1);
+                differences.push(difference(0.0, "never", model));
             }
         }
         let name = &self.plan.groups[group].name;
-        observation(
-            format!("{name}: redirects and command outcomes"),
-            total as usize,
-            differences,
-        )
+        let what = format!("{name}: redirects and command outcomes");
+        observation(what, total as usize, differences)
     }
 
     fn compare_findings(&self, findings: &LiveFindings) -> Vec<Observation> {
@@ -511,26 +405,17 @@ impl Envelope {
             let robust = count(&|run| run.robust.contains(&check));
             let real = findings.totals.get(&check).copied().unwrap_or(0);
             let differs = (real > 0 && with == 0) || (real == 0 && robust == runs);
-            let differences = if differs {
-                let first = findings
-                    .found
-                    .iter()
-                    .find(|found| found.cause.check() == check);
-                vec![Difference {
-                    at_ms: first.map_or(0.0, |found| ms(found.at)),
-                    recorded: first.map_or("no finding".to_owned(), |found| {
-                        format!("{real} findings, first: {}", found.why)
-                    }),
-                    model: format!("findings in {with} of {runs} runs"),
-                }]
-            } else {
-                Vec::new()
-            };
-            found.push(observation(
-                format!("check {}", check.name()),
-                1,
-                differences,
-            ));
+            let differences = differs.then(|| {
+                let model = format!("findings in {with} of {runs} runs");
+                let mut all = findings.found.iter();
+                let Some(first) = all.find(|found| found.cause.check() == check) else {
+                    return difference(0.0, "no finding", model);
+                };
+                let real = format!("{real} findings, first: {}", first.why);
+                difference(ms(first.at), real, model)
+            });
+            let what = format!("check {}", check.name());
+            found.push(observation(what, 1, differences));
         }
         found
     }
@@ -545,6 +430,13 @@ fn all_longer(runs: &[BTreeMap<String, Time>], text: &str) -> bool {
 
 fn texts(states: &[(Time, String)]) -> Vec<&str> {
     states.iter().map(|(_, text)| text.as_str()).collect()
+}
+
+/// Returns the states, other than the last, that last for at least [`VISIBLE_DURATION`].
+fn lasting_states(states: &[(Time, String)]) -> BTreeSet<&str> {
+    let pairs = states.windows(2);
+    let long = pairs.filter(|pair| pair[1].0.since(pair[0].0) >= VISIBLE_DURATION);
+    long.map(|pair| pair[0].1.as_str()).collect()
 }
 
 fn is_subsequence(part: &[&str], whole: &[&str]) -> bool {

@@ -1,9 +1,8 @@
 //! Statistical comparison of real Sentinel histories with the model's.
 
-use std::collections::BTreeMap;
-
 use super::history::{SentinelHistory, SentinelMilestone};
 use crate::agreement::{Observation, difference, observation};
+use crate::observe::containment::{StepDuration, event_differences};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, expected_range, kuiper_p_value, min_median_max,
 };
@@ -24,33 +23,11 @@ pub fn compare_histories(
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
-    let said = recorded.by_role();
-    let mut in_model: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
-    for run in model {
-        for (key, at) in run.by_role() {
-            let (times, latest) = in_model.entry(key).or_default();
-            *times += 1;
-            *latest = latest.max(at);
-        }
-    }
-    let mut differences = Vec::new();
-    for (key, at) in &said {
-        if !in_model.contains_key(key) {
-            differences.push(difference(*at, key, "never"));
-        }
-    }
-    let missing = in_model.iter().filter(|(key, (times, latest))| {
-        let is_said = said.iter().any(|(said, _)| said == *key);
-        *times == model.len() && !is_said && latest + SLACK + recorded.late < recorded.end
-    });
-    differences.extend(missing.map(|(key, (_, latest))| {
-        difference(
-            *latest,
-            format!("missing: {key}"),
-            "in every run, by this time",
-        )
-    }));
-    observation("Sentinel events".to_owned(), said.len(), differences)
+    let events = recorded.by_role();
+    let in_model = model.iter().flat_map(SentinelHistory::by_role);
+    let is_due = |latest| latest + SLACK + recorded.late < recorded.end;
+    let differences = event_differences(&events, in_model, model.len(), is_due);
+    observation("Sentinel events", events.len(), differences)
 }
 
 fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
@@ -61,26 +38,20 @@ fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Obser
             continue;
         };
         let in_model: Vec<Millis> = model.iter().filter_map(|run| run.time(of)).collect();
-        let Some((least, most)) = expected_range(&in_model) else {
-            differences.push(difference(
-                real,
-                format!("{} after {real:.0} ms", of.name()),
-                "never",
-            ));
-            continue;
+        let step = StepDuration {
+            what: of.name().to_owned(),
+            at: real,
+            took: real,
+            slack: SLACK,
         };
-        compared += 1;
-        let slack = SLACK + recorded.late;
-        if real < least - slack || real > most + slack {
-            let in_model = format!("after {least:.0} to {most:.0} ms");
-            differences.push(difference(
-                real,
-                format!("{} after {real:.0} ms", of.name()),
-                in_model,
-            ));
+        if let Some(range) = expected_range(&in_model) {
+            compared += 1;
+            differences.extend(step.outside(range, recorded.late));
+        } else {
+            differences.push(step.differs_from("never"));
         }
     }
-    observation("when".to_owned(), compared, differences)
+    observation("when", compared, differences)
 }
 
 /// Compares the distribution of each milestone's time over several runs of one script. Milestones
@@ -110,7 +81,7 @@ pub fn compare_distributions(
         let differences =
             differences.then(|| difference(0.0, describe(&real), describe(&in_model)));
         let what = format!("{} recordings: {}", real.len(), of.name());
-        Some(observation(what, real.len(), Vec::from_iter(differences)))
+        Some(observation(what, real.len(), differences))
     };
     SentinelMilestone::ALL
         .into_iter()

@@ -26,7 +26,7 @@ impl SentinelHistory {
             match &line.event {
                 LineEvent::Log { line: text } if script.is_sentinel(&line.who) => {
                     let by = line.who.clone();
-                    let said = script.parse_event(text);
+                    let said = script.names.parse_event(text);
                     history
                         .said
                         .extend(said.map(|(what, about)| SentinelLogEntry {

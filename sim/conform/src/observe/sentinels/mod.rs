@@ -19,6 +19,7 @@ use rebound_sim::sentinel::SentinelConfig;
 use rebound_sim::trace::Record;
 use rebound_sim::valkey::Behaviour;
 
+use super::containment::compare_with_more_runs;
 use super::live_plan::use_loopback_tcp;
 use super::statistics::Millis;
 use crate::agreement::Observation;
@@ -34,9 +35,7 @@ pub(crate) use trace::SentinelTrace;
 #[doc(hidden)]
 pub use crate::compat::sentinels::*;
 
-/// The initial number of model runs.
-const INITIAL_RUNS: u64 = 20;
-/// The number of model runs doubles up to this limit while a difference remains.
+/// Limit on the model runs that one recording is compared with.
 const MAX_RUNS: u64 = 1_280;
 
 /// Returns whether a recording has Sentinels.
@@ -56,21 +55,9 @@ pub(crate) fn compare_recording(
     let script = SentinelScript::of(recording)?;
     let history = SentinelHistory::recorded(recording, &script);
     let plan = plan_of(&script)?;
-    let mut model = Vec::new();
-    loop {
-        let known = model.len() as u64;
-        let more = known..INITIAL_RUNS.max(2 * known);
-        model.extend(model_histories(
-            plan.clone(),
-            script.begins(),
-            behaviour,
-            more,
-        ));
-        let observed = compare_histories(&history, &model);
-        if model.len() as u64 >= MAX_RUNS || !observed.iter().any(Observation::differs) {
-            return Ok(observed);
-        }
-    }
+    let begins = script.begins();
+    let run = |seeds| Ok(model_histories(plan.clone(), begins, behaviour, seeds));
+    compare_with_more_runs(MAX_RUNS, run, |model| compare_histories(&history, model))
 }
 
 /// Returns the Sentinel history of a live run on a machine whose largest lag was `late`.
@@ -98,10 +85,8 @@ pub fn histories(
     if let Some(sentinel) = &mut plan.sentinel {
         change(&mut sentinel.config);
     }
-    Ok((
-        history,
-        model_histories(plan, script.begins(), behaviour, runs),
-    ))
+    let model = model_histories(plan, script.begins(), behaviour, runs);
+    Ok((history, model))
 }
 
 /// Converts a recording's script to a plan.

@@ -11,7 +11,7 @@ use super::history::LIBRARIES;
 use super::logs::InstanceNames;
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
-use crate::recording::{LineEvent, ProxyDirection, RecordedLine};
+use crate::recording::{LineEvent, ProxyDirection, RecordedLine, paired_time};
 
 /// The recorder reacts to an event within this time.
 const REACTION_TIME: Millis = 300.0;
@@ -46,7 +46,7 @@ pub struct SentinelScript {
     /// The Sentinels' uptime at the first action.
     uptime: Millis,
     lasts: Millis,
-    names: InstanceNames,
+    pub(super) names: InstanceNames,
     sentinel: Value,
     nodes: Vec<String>,
     /// The replica that the recorder acted on as soon as a Sentinel selected it.
@@ -84,10 +84,7 @@ impl SentinelScript {
             timeline: Vec::new(),
             diskless_delay: 0.0,
         };
-        let paired = recording
-            .iter()
-            .find(|line| line.event == LineEvent::Paired);
-        let paired = paired.map_or(0.0, |line| line.t);
+        let paired = paired_time(recording);
         for (index, line) in recording.iter().enumerate() {
             script.read(recording, index, line.t >= paired)?;
         }
@@ -210,7 +207,7 @@ impl SentinelScript {
                 json!({"crash": {"node": name}})
             }
             "SIGSTOP" => {
-                let resumes = |line: &&RecordedLine| matches!(&line.event, LineEvent::Signal { node: of, sig } if of == node && sig == "SIGCONT");
+                let resumes = |line: &&RecordedLine| line.signal_target("SIGCONT") == Some(node);
                 let until = recording[index..].iter().find(resumes);
                 let lasts = until.map_or(1_000.0, |until| until.t - line.t);
                 json!({"pause": {"node": name, "lasts": format!("{lasts:.0}ms")}})
@@ -228,29 +225,22 @@ impl SentinelScript {
             matches!(&before.event, LineEvent::Info { d } if promoted(d) && before.who != node)
                 && line.t - before.t < REACTION_TIME
         });
-        let item = match (cause, hands_over) {
-            (Some((_, what, _)), _) => {
-                if what == SentinelEvent::Selected {
-                    self.selected = Some(node.to_lowercase());
-                }
-                json!({"when": {"node": "sentinel", "says": what.name()}, "do": action})
+        if let Some((_, what, _)) = cause {
+            if what == SentinelEvent::Selected {
+                self.selected = Some(node.to_lowercase());
             }
-            (None, Some(_)) => {
-                // The model may promote any of the replicas.
-                let replicas = self.nodes.iter().filter(|name| *name != "a");
-                let items = replicas.map(|replica| {
-                    let when = json!({"node": replica, "becomes": "primary"});
-                    json!({"when": when, "after": "15ms", "do": action})
-                });
-                self.timeline.extend(items);
-                return Ok(());
+            let when = json!({"node": "sentinel", "says": what.name()});
+            self.timeline.push(json!({"when": when, "do": action}));
+        } else if hands_over.is_some() {
+            // The model may promote any of the replicas.
+            for replica in self.nodes.iter().filter(|name| *name != "a") {
+                let when = json!({"node": replica, "becomes": "primary"});
+                self.timeline
+                    .push(json!({"when": when, "after": "15ms", "do": action}));
             }
-            (None, None) => {
-                self.add_step(at, action);
-                return Ok(());
-            }
-        };
-        self.timeline.push(item);
+        } else {
+            self.add_step(at, action);
+        }
         Ok(())
     }
 
@@ -367,10 +357,6 @@ impl SentinelScript {
             groups.push(group("app", own.len(), policy, begun, THINK_TIME));
         }
         groups
-    }
-
-    pub(super) fn parse_event(&self, text: &str) -> Option<(SentinelEvent, Option<String>)> {
-        self.names.parse_event(text)
     }
 
     /// Returns the model's time of the first action, which gives its Sentinels the recorded uptime.

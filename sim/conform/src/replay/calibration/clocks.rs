@@ -40,7 +40,7 @@ pub(super) fn cron_timing(
     let mut load = Duration::millis(1);
     let mut ticks = Vec::new();
     let mut dials = Vec::new();
-    for (primary, _) in servers.nodes().filter(|(id, _)| *id != of) {
+    for primary in servers.others(of) {
         let openers = openers(recording, servers, primary);
         let mut asked = None;
         let mut resyncing: Option<Time> = None;
@@ -63,9 +63,8 @@ pub(super) fn cron_timing(
                 ProxyDirection::S2c | ProxyDirection::C2s => {}
             }
         }
-        for line in recording {
-            if servers.behind_proxy(&line.who) == Some(primary)
-                && let LineEvent::PxAccept { link, .. } = &line.event
+        for line in servers.proxy_lines(recording, primary) {
+            if let LineEvent::PxAccept { link, .. } = &line.event
                 && openers.get(link) == Some(&of)
             {
                 dials.push(instant(line.t));
@@ -88,9 +87,9 @@ pub(super) fn cron_timing(
         }
         (tick, _) => tick,
     };
-    let asked = servers.nodes().filter(|(id, _)| *id != of);
+    let asked = servers.others(of);
     let asked: Vec<Time> = asked
-        .flat_map(|(primary, _)| getack_times(recording, servers, primary))
+        .flat_map(|primary| getack_times(recording, servers, primary))
         .collect();
     let tick = tick.map(|tick| move_before_getack(tick, late, &asked, &ticks));
     // A failover's second connection attempt is the first that the cron times.
@@ -110,8 +109,8 @@ pub(super) fn cron_timing(
 /// Returns the time at which the server's first process was killed.
 fn killed_at(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Time {
     let killed = recording.iter().find(|line| {
-        matches!(&line.event, LineEvent::Signal { node, sig }
-            if sig == "SIGKILL" && servers.node(node) == Some(of))
+        let target = line.signal_target("SIGKILL");
+        target.and_then(|node| servers.node(node)) == Some(of)
     });
     killed.map_or(Time::NEVER, |line| instant(line.t))
 }
@@ -174,7 +173,11 @@ fn align_tick(tick: Time, again: Time) -> Time {
     }
 }
 
-fn getack_times(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<Time> {
+pub(super) fn getack_times(
+    recording: &[RecordedLine],
+    servers: &NodeTable,
+    of: NodeId,
+) -> Vec<Time> {
     let chunks = proxy_chunks(recording, servers, of);
     let asked =
         chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));

@@ -11,7 +11,7 @@ use rebound_sim::valkey::NodeId;
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{ProxyChunk, proxy_chunks};
 use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant};
-use clocks::cron_timing;
+use clocks::{cron_timing, getack_times};
 
 pub(super) use clocks::{CronTiming, cron_second};
 
@@ -150,14 +150,12 @@ fn unexplained_getacks(
         .filter(|line| matches!(&line.event, LineEvent::Tx { cmd, .. } if cmd.starts_with("WAIT")));
     let waits = waits.map(|line| instant(line.t));
     let waits: Vec<Time> = waits.collect();
-    let chunks = proxy_chunks(recording, servers, of);
-    let asked =
-        chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));
-    let unexplained = asked.filter(|s| {
-        let near = |at: &Time| *at <= s.at && s.at.since(*at) < Duration::millis(50);
+    let asked = getack_times(recording, servers, of).into_iter();
+    let unexplained = asked.filter(|asked| {
+        let near = |at: &Time| at <= asked && asked.since(*at) < Duration::millis(50);
         !waits.iter().any(near)
     });
-    unexplained.map(|s| (s.at, of)).collect()
+    unexplained.map(|asked| (asked, of)).collect()
 }
 
 fn loading(recording: &[RecordedLine], servers: &NodeTable) -> Vec<(NodeId, Time, Time)> {
@@ -201,10 +199,7 @@ fn half_round_trip(chunks: &[ProxyChunk<'_>]) -> Option<Duration> {
 fn holds(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
     let mut holds = Vec::new();
     let mut since = None;
-    for line in recording {
-        if servers.behind_proxy(&line.who) != Some(of) {
-            continue;
-        }
+    for line in servers.proxy_lines(recording, of) {
         match (&line.event, since) {
             (LineEvent::PxHold { .. }, None) => since = Some(instant(line.t)),
             (LineEvent::PxRelease { .. }, Some(from)) => {
@@ -256,10 +251,7 @@ fn infer_delays(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> 
 fn rejections(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<RejectionChange> {
     let mut rejections = Vec::new();
     let (mut before, mut last) = (false, Time::ZERO);
-    for line in recording {
-        if servers.behind_proxy(&line.who) != Some(of) {
-            continue;
-        }
+    for line in servers.proxy_lines(recording, of) {
         let rejects = matches!(line.event, LineEvent::PxReject { .. });
         if !rejects && !matches!(line.event, LineEvent::PxAccept { .. } | LineEvent::PxListen) {
             continue;

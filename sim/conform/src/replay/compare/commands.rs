@@ -172,47 +172,41 @@ pub(super) fn reply_came_in_phase(
     (from..=to).contains(&run.time_map.modelled_segment(model))
 }
 
-fn describe_redirects(
+fn describe_attempts(
     cx: &CompareContext<'_>,
     redirects: &[RedirectReply],
     count: usize,
+    failures: u32,
 ) -> String {
     let mut text = String::new();
     for redirect in redirects.iter().take(3) {
         let to = redirect.text.trim_start_matches("-REDIRECT ");
         let _ = write!(text, "{}→{to} ", cx.plan.servers.name(redirect.by));
     }
-    match count {
-        0..=3 => text,
-        _ => format!("{text}… {count} redirects, "),
+    if count > 3 {
+        let _ = write!(text, "… {count} redirects, ");
     }
+    if failures > 0 {
+        let _ = write!(text, "{failures} failures, ");
+    }
+    text
 }
 
 fn describe_recorded(cx: &CompareContext<'_>, op: &RecordedCommand) -> String {
-    let way = describe_redirects(cx, &op.redirects, op.count as usize);
+    let way = describe_attempts(cx, &op.redirects, op.count as usize, op.failures);
     let by = cx.plan.servers.name(op.by);
     let waited = op.waited().0 as f64 / 1e6;
-    let failures = match op.failures {
-        0 => String::new(),
-        n => format!("{n} failures, "),
-    };
-    format!("{way}{failures}{} from {by} after {waited:.1} ms", op.last)
+    format!("{way}{} from {by} after {waited:.1} ms", op.last)
 }
 
 fn describe_modelled(cx: &CompareContext<'_>, model: &CommandReplies) -> String {
-    let way = describe_redirects(cx, &model.redirects, model.redirects.len());
-    let failures = match model.failures {
-        0 => String::new(),
-        n => format!("{n} failures, "),
-    };
+    let way = describe_attempts(cx, &model.redirects, model.redirects.len(), model.failures);
     match &model.answer {
-        None => format!("{way}{failures}no reply"),
+        None => format!("{way}no reply"),
         Some((by, at, last)) => {
-            let (by, waited) = (
-                cx.plan.servers.name(*by),
-                at.since(model.sent).0 as f64 / 1e6,
-            );
-            format!("{way}{failures}{last} from {by} after {waited:.1} ms")
+            let by = cx.plan.servers.name(*by);
+            let waited = at.since(model.sent).0 as f64 / 1e6;
+            format!("{way}{last} from {by} after {waited:.1} ms")
         }
     }
 }

@@ -102,12 +102,11 @@ fn count_refused(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
 /// Counts the connections that a proxy reset as soon as it had accepted them.
 fn count_rejected(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
     let servers = &cx.plan.servers;
-    let rejected = cx.recording.iter().filter(|line| {
+    let rejected = servers.proxy_lines(cx.recording, to).filter(|line| {
         let LineEvent::PxReject { from: named } = &line.event else {
             return false;
         };
-        servers.behind_proxy(&line.who) == Some(to)
-            && servers.opener(named.as_deref(), to) == Some(from)
+        servers.opener(named.as_deref(), to) == Some(from)
     });
     rejected.count()
 }

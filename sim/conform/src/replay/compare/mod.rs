@@ -22,7 +22,7 @@ use super::milestones::{self, FailoverMilestone};
 use super::playback::{ClientShift, Playback, RedirectPace, ReplayPlan, play};
 use super::script::{ReplayScript, ScriptAction};
 use super::time_map::TimeMap;
-use crate::agreement::{Difference, Observation, observation};
+use crate::agreement::{Difference, Observation, difference, observation};
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
 use crate::recording::{LineEvent, RecordedLine, ms};
@@ -258,11 +258,7 @@ impl ObservationBuilder {
     }
 
     fn differ(&mut self, at: Time, recorded: String, model: String) {
-        self.differences.push(Difference {
-            at_ms: ms(at),
-            recorded,
-            model,
-        });
+        self.differences.push(difference(ms(at), recorded, model));
     }
 
     fn finish(self) -> Observation {

@@ -4,6 +4,7 @@
 //! include every state that lasts long in the model.
 
 use rebound_engine::{Duration, Time};
+use rebound_host::info;
 use rebound_sim::valkey::{FailoverState, Role};
 
 use super::{AlignedRun, CompareContext, ObservationBuilder};
@@ -13,6 +14,8 @@ use crate::replay::replies::InfoState;
 
 /// A poll every 5 ms cannot miss a state that lasts longer than this plus the recorder's lag.
 const VISIBLE_DURATION: Duration = Duration::millis(40);
+
+const OUT_OF_SEQUENCE: &str = "not at this point in the sequence";
 
 /// Returns the recorded states of a server, each with its start time.
 pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, InfoState)> {
@@ -30,11 +33,8 @@ pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, Inf
             Some(_) => role = Role::Primary,
             None => {}
         }
-        match field("master_failover_state") {
-            Some("waiting-for-sync") => failover = FailoverState::WaitForSync,
-            Some("failover-in-progress") => failover = FailoverState::InProgress,
-            Some(_) => failover = FailoverState::NoFailover,
-            None => {}
+        if let Some(state) = field("master_failover_state") {
+            failover = info::failover_state(state);
         }
         if let Some(link) = field("master_link_status") {
             linked = link == "up";
@@ -86,15 +86,10 @@ fn compare_states(
         until.unwrap_or_default().since(model[index].0) > VISIBLE_DURATION + cx.lag()
     };
     let matched = align(recorded, model, &lasting);
-    for (at, state) in recorded.iter().zip(&matched).filter_map(|(r, m)| match m {
-        None => Some(r),
-        Some(_) => None,
-    }) {
-        builder.differ(
-            *at,
-            state.to_string(),
-            "not at this point in the sequence".to_owned(),
-        );
+    for ((at, state), place) in recorded.iter().zip(&matched) {
+        if place.is_none() {
+            builder.differ(*at, state.to_string(), OUT_OF_SEQUENCE.to_owned());
+        }
     }
     for (index, (at, state)) in model.iter().enumerate() {
         let seen = matched.contains(&Some(index)) || {
@@ -106,8 +101,7 @@ fn compare_states(
             before.as_ref().is_some_and(seen) || after.as_ref().is_some_and(seen)
         };
         if lasting(index) && !seen {
-            let recorded = "not at this point in the sequence".to_owned();
-            builder.differ(*at, recorded, state.to_string());
+            builder.differ(*at, OUT_OF_SEQUENCE.to_owned(), state.to_string());
         }
     }
     builder.compared += recorded.len() as u32;

@@ -101,8 +101,8 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
     let mut harness = Harness::empty(plan.behaviour, config, plan.reader.addresses.clone());
     for (to, _) in plan.servers.nodes() {
         // A full resync from this node takes the recorded time, nearly all of it before the load.
-        let others = plan.servers.nodes().filter(|(from, _)| *from != to);
-        let load = others.map(|(from, _)| plan.calibration.clocks[usize::from(from.0)].load);
+        let others = plan.servers.others(to);
+        let load = others.map(|from| plan.calibration.clocks[usize::from(from.0)].load);
         let load = match plan.behaviour.snapshot_reader {
             SnapshotReader::EventLoop => load.max().unwrap_or_default(),
             // Nearly all of the time is the wait for `replicationCron`, which the model has
@@ -115,7 +115,7 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
             config.persistence = persistence;
         });
         let path = &plan.calibration.paths[usize::from(to.0)];
-        for (from, _) in plan.servers.nodes().filter(|(from, _)| *from != to) {
+        for from in plan.servers.others(to) {
             for forward in [true, false] {
                 harness.delay(from, to, forward, path.latency);
             }

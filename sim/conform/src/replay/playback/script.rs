@@ -1,7 +1,7 @@
 //! Playback of the recorded script: process and proxy actions, operator commands and waits.
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::valkey::{Command, HostClock, NodeId, ReplId, Reply};
+use rebound_sim::valkey::{Command, HostClock, NodeId, ReplId};
 
 use super::{HandshakeProgress, ReplayPlan, is_met};
 use crate::harness::{ClientHandle, Harness};
@@ -181,13 +181,8 @@ impl<'a> ScriptDriver<'a> {
             }
             ScriptAction::Cut { node, from } => {
                 let ProxyTiming { latency, .. } = self.plan.calibration.paths[usize::from(node.0)];
-                let mut cut = Vec::new();
-                self.through_proxy(*node, &[ProxyDirection::C2s], |other, _| {
-                    if from.is_none_or(|from| from == other) {
-                        cut.push(other);
-                    }
-                });
-                for from in cut {
+                let others = self.plan.servers.others(*node);
+                for from in others.filter(|other| from.is_none_or(|from| from == *other)) {
                     // Data that has already left the proxy is not lost by its cut.
                     harness.deliver_early(from, *node, harness.now + latency);
                     self.handshakes.receive(&harness.wire);
@@ -208,17 +203,11 @@ impl<'a> ScriptDriver<'a> {
                 harness.kill(*node);
                 harness.settle();
             }
-            ScriptAction::Acknowledge(node, commands) => {
+            ScriptAction::Inject(node, commands) => {
                 if let Some(client) = harness.try_connect(*node) {
                     for command in commands {
                         harness.submit(client, *command);
                     }
-                    harness.settle();
-                }
-            }
-            ScriptAction::Write(node, command) => {
-                if let Some(client) = harness.try_connect(*node) {
-                    harness.submit(client, *command);
                     harness.settle();
                 }
             }
@@ -233,7 +222,7 @@ impl<'a> ScriptDriver<'a> {
         ways: &[ProxyDirection],
         mut act: impl FnMut(NodeId, bool),
     ) {
-        for (from, _) in self.plan.servers.nodes().filter(|(from, _)| *from != node) {
+        for from in self.plan.servers.others(node) {
             for way in ways {
                 act(from, *way == ProxyDirection::C2s);
             }
@@ -290,12 +279,9 @@ impl<'a> ScriptDriver<'a> {
                 let index = self.awaited.iter().position(|(other, _)| other == client);
                 let Some(index) = index else { break };
                 let (_, step) = self.awaited.remove(index);
-                self.answers[step] = Some((harness.now, self.text(&reply)));
+                let text = replies::modelled(&reply, &self.plan.reader, &self.plan.servers);
+                self.answers[step] = Some((harness.now, text));
             }
         }
-    }
-
-    fn text(&self, reply: &Reply) -> String {
-        replies::modelled(reply, &self.plan.reader, &self.plan.servers)
     }
 }

@@ -112,95 +112,39 @@ pub fn compare_manual_failovers(
     model: &[ManualFailoverRun],
     coverage: SampleCoverage,
 ) -> Vec<Observation> {
-    let both = |of: fn(&ManualFailoverRun) -> Vec<(String, String)>| {
-        [fact_sets(recorded, of), fact_sets(model, of)]
-    };
-    let one = coverage == SampleCoverage::OneRun;
-    let when = recorded.first().map_or(0.0, |run| run.start);
-    let mut rows = Vec::new();
-    let [real, modelled] = both(facts);
-    let differences = compare_sets(&real, &modelled, SetMatch::Equal);
-    rows.push(row("facts of the failover", real.len(), differences, when));
-    let [real, modelled] = both(held_routes);
-    let matching = if one {
-        SetMatch::Within
-    } else {
-        SetMatch::Equal
-    };
-    let differences = compare_sets(&real, &modelled, matching);
-    rows.push(row(
-        "ways of writes that A held",
-        count(&real),
-        differences,
-        when,
-    ));
-    let [real, modelled] = both(ManualFailoverRun::answers);
-    let matching = match coverage {
-        // Few requests reach a given node during a given phase.
-        SampleCoverage::OneRun | SampleCoverage::UpperBounds => SetMatch::WithinWhereAsked,
-        SampleCoverage::All => SetMatch::Equal,
-    };
-    let differences = compare_sets(&real, &modelled, matching);
-    rows.push(row(
-        "answers in each phase",
-        count(&real),
-        differences,
-        when,
-    ));
-    rows.push(compare_chains(recorded, model, coverage, when));
-    rows.push(compare_order(recorded, model, coverage, when));
-    for (from, to, packets) in STEPS {
-        let packets = Millis::from(packets);
-        let slack = PER_PACKET * packets;
-        let tolerance = match coverage {
-            SampleCoverage::OneRun => Tolerance::Within(slack + NODES_CONF_WRITE * packets),
-            SampleCoverage::UpperBounds => Tolerance::NotLater(slack),
-            SampleCoverage::All => Tolerance::Same(slack),
-        };
-        let of = |run: &ManualFailoverRun| run.between(from, to);
-        rows.push(compare_durations(
-            &format!("from `{from}` to `{to}`"),
-            recorded,
-            model,
-            of,
-            tolerance,
-            when,
-        ));
-    }
-    let tolerance = match coverage {
-        SampleCoverage::OneRun => Tolerance::Within(THINK_TIME + 4.0 * NODES_CONF_WRITE),
-        SampleCoverage::UpperBounds => Tolerance::NotLater(THINK_TIME),
-        SampleCoverage::All => Tolerance::Same(THINK_TIME),
-    };
-    let of = |run: &ManualFailoverRun| Some(run.longest_hold());
-    rows.push(compare_durations(
-        "the longest that a write is held",
+    let runs = ComparedRuns {
         recorded,
         model,
-        of,
-        tolerance,
-        when,
-    ));
-    rows
-}
-
-fn count(sets: &FactSets) -> usize {
-    sets.values().map(BTreeSet::len).sum()
-}
-
-fn row(
-    what: &str,
-    compared: usize,
-    differences: Vec<(String, String)>,
-    at_ms: Millis,
-) -> Observation {
-    if compared == 0 && differences.is_empty() {
-        return not_compared(what, "the recording has no data for it");
+        coverage,
+    };
+    // Few requests reach a given node during a given phase, so a sample may lack some answers.
+    let (routes, answers) = match coverage {
+        SampleCoverage::OneRun => (SetMatch::Within, SetMatch::WithinWhereAsked),
+        SampleCoverage::UpperBounds => (SetMatch::Equal, SetMatch::WithinWhereAsked),
+        SampleCoverage::All => (SetMatch::Equal, SetMatch::Equal),
+    };
+    let values = |sets: &FactSets| sets.values().map(BTreeSet::len).sum();
+    let replies = ManualFailoverRun::answers;
+    let mut rows = vec![
+        runs.compare_sets(
+            "facts of the failover",
+            facts,
+            SetMatch::Equal,
+            FactSets::len,
+        ),
+        runs.compare_sets("ways of writes that A held", held_routes, routes, values),
+        runs.compare_sets("answers in each phase", replies, answers, values),
+        runs.compare_chains(),
+        runs.compare_order(),
+    ];
+    for (from, to, packets) in STEPS {
+        let what = format!("from `{from}` to `{to}`");
+        let of = |run: &ManualFailoverRun| run.between(from, to);
+        rows.push(runs.compare_durations(&what, of, PER_PACKET * Millis::from(packets), packets));
     }
-    let differences = differences
-        .into_iter()
-        .map(|(recorded, model)| difference(at_ms, recorded, model));
-    observation(what.to_owned(), compared, differences.collect())
+    let of = |run: &ManualFailoverRun| Some(run.longest_hold());
+    rows.push(runs.compare_durations("the longest that a write is held", of, THINK_TIME, 4));
+    rows
 }
 
 /// The rule by which a recorded set of values matches the model's.
@@ -214,64 +158,10 @@ enum SetMatch {
     Equal,
 }
 
-fn compare_sets(
-    recorded: &FactSets,
-    model: &FactSets,
-    matching: SetMatch,
-) -> Vec<(String, String)> {
-    let nothing = BTreeSet::new();
-    let mut differences = Vec::new();
-    for (key, real) in recorded {
-        let modelled = model.get(key).unwrap_or(&nothing);
-        let same = match matching {
-            SetMatch::Within => real.is_subset(modelled),
-            SetMatch::WithinWhereAsked => modelled.is_empty() || real.is_subset(modelled),
-            SetMatch::Equal => real == modelled,
-        };
-        if !same {
-            let describe = |set: &BTreeSet<String>| {
-                if set.is_empty() {
-                    "nothing".to_owned()
-                } else {
-                    Vec::from_iter(set.iter().map(String::as_str)).join(" | ")
-                }
-            };
-            differences.push((format!("{key}: {}", describe(real)), describe(modelled)));
-        }
-    }
-    differences
-}
-
 /// Returns the longest redirect chain of any command, capped at three.
 fn longest_chain(run: &ManualFailoverRun) -> usize {
     let met = run.redirects.iter().rposition(|commands| *commands > 0);
     met.unwrap_or(0)
-}
-
-fn compare_chains(
-    recorded: &[ManualFailoverRun],
-    model: &[ManualFailoverRun],
-    coverage: SampleCoverage,
-    when: Millis,
-) -> Observation {
-    let most = |runs: &[ManualFailoverRun]| runs.iter().map(longest_chain).max().unwrap_or(0);
-    let (real, modelled) = (most(recorded), most(model));
-    // Few commands can meet the longest chain, so a single run may miss it.
-    let same = match coverage {
-        SampleCoverage::OneRun => (real..=real.max(2)).contains(&modelled),
-        SampleCoverage::UpperBounds | SampleCoverage::All => real == modelled,
-    };
-    let describe = |most: usize| match most {
-        3 => "three redirects or more in a row".to_owned(),
-        _ => format!("{most} redirects in a row at most"),
-    };
-    let differences = (!same).then(|| (describe(real), describe(modelled)));
-    row(
-        "redirects in a row",
-        recorded.len(),
-        Vec::from_iter(differences),
-        when,
-    )
 }
 
 /// Returns the pairs of events that have the same order in every run, by more than the timestamp
@@ -295,64 +185,115 @@ fn stable_orders(recorded: &[ManualFailoverRun], coverage: SampleCoverage) -> Ve
         .collect()
 }
 
-fn compare_order(
-    recorded: &[ManualFailoverRun],
-    model: &[ManualFailoverRun],
+/// The two sides of a comparison.
+struct ComparedRuns<'a> {
+    recorded: &'a [ManualFailoverRun],
+    model: &'a [ManualFailoverRun],
     coverage: SampleCoverage,
-    when: Millis,
-) -> Observation {
-    let mut compared = 0;
-    let mut differences = Vec::new();
-    for (first, then) in stable_orders(recorded, coverage) {
-        let mut both = model.iter().filter_map(|run| {
-            let apart = run.between(first, then)?;
-            compared += 1;
-            Some((run, apart))
-        });
-        if let Some((run, apart)) = both.find(|(_, apart)| *apart < 0.0) {
-            differences.push((
-                format!("`{then}` after `{first}`"),
-                format!("`{then}` {:.2} ms before it ({})", -apart, run.name),
-            ));
+}
+
+impl ComparedRuns<'_> {
+    /// Returns an observation whose differences, as (recorded, model), have the failover's time.
+    fn row(&self, what: &str, compared: usize, differences: Vec<(String, String)>) -> Observation {
+        if compared == 0 && differences.is_empty() {
+            return not_compared(what, "the recording has no data for it");
         }
+        let at = self.recorded.first().map_or(0.0, |run| run.start);
+        let timed = |(recorded, model)| difference(at, recorded, model);
+        observation(what, compared, differences.into_iter().map(timed))
     }
-    row("order of the failover's steps", compared, differences, when)
-}
 
-/// The tolerance between recorded and modelled durations, in milliseconds.
-#[derive(Copy, Clone)]
-enum Tolerance {
-    /// A recorded duration may exceed the model's by this much, and may not be shorter.
-    Within(Millis),
-    /// The model's longest duration may exceed the recorded longest by this much.
-    NotLater(Millis),
-    /// Like `NotLater`, and the same bound applies to the shortest durations.
-    Same(Millis),
-}
+    /// Compares the values of each fact that `of` yields. `count` returns the number of facts.
+    fn compare_sets(
+        &self,
+        what: &str,
+        of: fn(&ManualFailoverRun) -> Vec<(String, String)>,
+        matching: SetMatch,
+        count: fn(&FactSets) -> usize,
+    ) -> Observation {
+        let (recorded, model) = (fact_sets(self.recorded, of), fact_sets(self.model, of));
+        let describe = |set: &BTreeSet<String>| {
+            if set.is_empty() {
+                "nothing".to_owned()
+            } else {
+                Vec::from_iter(set.iter().map(String::as_str)).join(" | ")
+            }
+        };
+        let nothing = BTreeSet::new();
+        let differences = recorded.iter().filter_map(|(key, real)| {
+            let modelled = model.get(key).unwrap_or(&nothing);
+            let same = match matching {
+                SetMatch::Within => real.is_subset(modelled),
+                SetMatch::WithinWhereAsked => modelled.is_empty() || real.is_subset(modelled),
+                SetMatch::Equal => real == modelled,
+            };
+            (!same).then(|| (format!("{key}: {}", describe(real)), describe(modelled)))
+        });
+        self.row(what, count(&recorded), differences.collect())
+    }
 
-fn compare_durations(
-    what: &str,
-    recorded: &[ManualFailoverRun],
-    model: &[ManualFailoverRun],
-    of: impl Fn(&ManualFailoverRun) -> Option<Millis>,
-    tolerance: Tolerance,
-    when: Millis,
-) -> Observation {
-    let [real, modelled] = [recorded, model].map(|runs| range(runs.iter().filter_map(&of)));
-    let describe = |spread: Option<(Millis, Millis)>| match spread {
-        Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
-        None => "never".to_owned(),
-    };
-    let same = match (real, modelled) {
-        (Some((least, most)), Some((low, high))) => match tolerance {
-            Tolerance::Within(slower) => low <= least + PER_PACKET && most <= high + slower,
-            Tolerance::NotLater(slack) => high <= most + slack,
-            Tolerance::Same(slack) => high <= most + slack && low >= least - slack,
-        },
-        (None, _) => true,
-        (Some(_), None) => false,
-    };
-    let differences = (!same).then(|| (describe(real), describe(modelled)));
-    let compared = recorded.iter().filter_map(&of).count();
-    row(what, compared, Vec::from_iter(differences), when)
+    fn compare_chains(&self) -> Observation {
+        let most = |runs: &[ManualFailoverRun]| runs.iter().map(longest_chain).max().unwrap_or(0);
+        let (real, modelled) = (most(self.recorded), most(self.model));
+        // Few commands can meet the longest chain, so a single run may miss it.
+        let same = match self.coverage {
+            SampleCoverage::OneRun => (real..=real.max(2)).contains(&modelled),
+            SampleCoverage::UpperBounds | SampleCoverage::All => real == modelled,
+        };
+        let describe = |most: usize| match most {
+            3 => "three redirects or more in a row".to_owned(),
+            _ => format!("{most} redirects in a row at most"),
+        };
+        let differences = Vec::from_iter((!same).then(|| (describe(real), describe(modelled))));
+        self.row("redirects in a row", self.recorded.len(), differences)
+    }
+
+    fn compare_order(&self) -> Observation {
+        let mut compared = 0;
+        let mut differences = Vec::new();
+        for (first, then) in stable_orders(self.recorded, self.coverage) {
+            let mut both = self.model.iter().filter_map(|run| {
+                let apart = run.between(first, then)?;
+                compared += 1;
+                Some((run, apart))
+            });
+            if let Some((run, apart)) = both.find(|(_, apart)| *apart < 0.0) {
+                differences.push((
+                    format!("`{then}` after `{first}`"),
+                    format!("`{then}` {:.2} ms before it ({})", -apart, run.name),
+                ));
+            }
+        }
+        self.row("order of the failover's steps", compared, differences)
+    }
+
+    /// Compares a duration that spans `packets` bus packets and may be off by `slack`.
+    fn compare_durations(
+        &self,
+        what: &str,
+        of: impl Fn(&ManualFailoverRun) -> Option<Millis>,
+        slack: Millis,
+        packets: u8,
+    ) -> Observation {
+        let [real, modelled] =
+            [self.recorded, self.model].map(|runs| range(runs.iter().filter_map(&of)));
+        let describe = |spread: Option<(Millis, Millis)>| match spread {
+            Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
+            None => "never".to_owned(),
+        };
+        let slower = slack + NODES_CONF_WRITE * Millis::from(packets);
+        let same = match (real, modelled) {
+            (Some((least, most)), Some((low, high))) => match self.coverage {
+                // A single run may be slower than the model, but not faster.
+                SampleCoverage::OneRun => low <= least + PER_PACKET && most <= high + slower,
+                SampleCoverage::UpperBounds => high <= most + slack,
+                SampleCoverage::All => high <= most + slack && low >= least - slack,
+            },
+            (None, _) => true,
+            (Some(_), None) => false,
+        };
+        let differences = (!same).then(|| (describe(real), describe(modelled)));
+        let compared = self.recorded.iter().filter_map(&of).count();
+        self.row(what, compared, Vec::from_iter(differences))
+    }
 }

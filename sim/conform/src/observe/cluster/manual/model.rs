@@ -132,16 +132,9 @@ fn marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
 #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
 fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFailoverRun {
     let mut run = ManualFailoverRun {
-        name,
-        how,
-        start: START,
-        reply: String::new(),
-        redirect: String::new(),
-        redirects: [0; 4],
-        marks: Vec::new(),
-        ops: Vec::new(),
         blur: 0.25,
         clock: 0.0,
+        ..ManualFailoverRun::new(name, how, START)
     };
     let mut open = BTreeMap::new();
     for record in trace {

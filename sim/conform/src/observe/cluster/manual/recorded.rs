@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::run::{ManualFailoverMark, ManualFailoverRun, RoutedCommand, RoutedReply};
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
-use crate::recording::{LineEvent, RecordedLine, run_name};
+use crate::recording::{LineEvent, RecordedLine, end_time, run_name};
 
 /// Log lines as (prefix, text before the number, mark). The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.1.
@@ -92,19 +92,8 @@ pub fn read_manual_failover(
         let expected = "primaries A, C and D, and B, a replica of A, that takes over";
         return Err(RecordingError::whole(found, expected));
     }
-    let mut run = ManualFailoverRun {
-        name: run_name(recording),
-        how,
-        start,
-        reply: String::new(),
-        redirect: String::new(),
-        redirects: [0; 4],
-        marks: Vec::new(),
-        ops: Vec::new(),
-        blur: 3.0,
-        clock: 1.0,
-    };
-    let end = end(recording);
+    let mut run = ManualFailoverRun::new(run_name(recording), how, start);
+    let end = end_time(recording).unwrap_or(Millis::INFINITY);
     for (index, line) in recording.iter().enumerate() {
         let at = line.t - start;
         if let LineEvent::Log { line: text } = &line.event
@@ -140,11 +129,6 @@ const CLOCK_SKEW: Millis = 10.0;
 
 /// The recorder stops its clients at most this long before the end.
 const STOPPING: Millis = 100.0;
-
-fn end(recording: &[RecordedLine]) -> Millis {
-    let end = (recording.iter()).find(|line| matches!(line.event, LineEvent::End { .. }));
-    end.map_or(Millis::INFINITY, |line| line.t)
-}
 
 /// Returns whether a command has no reply only because its client was stopped.
 fn is_cut_short(line: &RecordedLine, end: Millis) -> bool {

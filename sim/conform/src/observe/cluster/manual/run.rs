@@ -72,6 +72,22 @@ impl RoutedCommand {
 }
 
 impl ManualFailoverRun {
+    /// Returns a run without events, with the accuracy of a recording.
+    pub(super) fn new(name: String, how: ClusterFailover, start: Millis) -> ManualFailoverRun {
+        ManualFailoverRun {
+            name,
+            how,
+            start,
+            reply: String::new(),
+            redirect: String::new(),
+            redirects: [0; 4],
+            marks: Vec::new(),
+            ops: Vec::new(),
+            blur: 3.0,
+            clock: 1.0,
+        }
+    }
+
     /// Returns the time of the first mark called `what`.
     pub fn at(&self, what: &str) -> Option<Millis> {
         let mark = self.marks.iter().find(|mark| mark.what == what);
@@ -96,12 +112,10 @@ impl ManualFailoverRun {
             return Vec::new();
         };
         // The primary pauses writes only in a coordinated failover.
-        let paused = match self.how {
-            ClusterFailover::Agreed => self.at("a paused"),
-            ClusterFailover::Force | ClusterFailover::Takeover => Some(won),
-        };
-        let Some(paused) = paused else {
-            return Vec::new();
+        let paused = match (self.how, self.at("a paused")) {
+            (ClusterFailover::Agreed, Some(paused)) => paused,
+            (ClusterFailover::Agreed, None) => return Vec::new(),
+            (ClusterFailover::Force | ClusterFailover::Takeover, _) => won,
         };
         let blur = self.blur;
         let mut answers = Vec::new();
