@@ -151,15 +151,11 @@ impl CiArguments {
         // Flush first, so that annotations follow the results in a terminal or a log.
         let flushed = out.flush();
         let written = self.write(&ci_report);
-        match (outcome, flushed.and(written)) {
-            (Ok(exit), Ok(())) => Ok(exit),
-            (Ok(_), Err(failure)) => Err(failure),
-            (Err(first), Ok(())) => Err(first),
-            (Err(first), Err(second)) => {
-                print_message(&second.message);
-                Err(first)
-            }
+        let finished = flushed.and(written);
+        if let (Err(_), Err(second)) = (&outcome, &finished) {
+            print_message(&second.message);
         }
+        outcome.and_then(|exit| finished.map(|()| exit))
     }
 
     /// Tries every format, even after one has failed, and returns the first error.

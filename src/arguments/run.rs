@@ -71,12 +71,7 @@ impl RunArguments {
         let mut target = self.behaviour.clone();
         target.servers.stop_at = self.stop_at;
         let (plan, behaviour) = load(&self.scenario, target.name()?)?;
-        let mut case = RunSpec {
-            plan,
-            behaviour,
-            seed: seed.unwrap_or(RunArguments::DEFAULT_SEED),
-            schedule: None,
-        };
+        let mut case = RunSpec::new(plan, behaviour, seed.unwrap_or(RunArguments::DEFAULT_SEED));
         if let Some(path) = &self.schedule {
             case.schedule = Some(read_schedule(path, &case)?);
         }

@@ -30,12 +30,7 @@ pub fn is_session(path: &Path) -> bool {
 pub fn to_case(session: Session, file: &str) -> Option<(RunSpec, WireReport)> {
     let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
     let (plan, wire) = session.judge(file)?;
-    let case = RunSpec {
-        plan,
-        behaviour,
-        seed,
-        schedule: None,
-    };
+    let case = RunSpec::new(plan, behaviour, seed);
     Some((case, wire))
 }
 

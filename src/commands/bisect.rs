@@ -53,12 +53,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
     };
     let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        let text = text(out, &report, &options.seeds);
-        out.text(&text)?;
-    }
+    out.report(&report, |out| text(out, &report, &options.seeds))?;
     Ok(match (&report.same, report.under.inconclusive) {
         (Some(_), _) => Exit::Flagged,
         (None, 0) => Exit::Clean,

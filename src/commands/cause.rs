@@ -30,11 +30,7 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     let report = analyse(&case, arguments.check, arguments.jobs.threads(), out)?;
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        out.text(&text(&report))?;
-    }
+    out.report(&report, |_| text(&report))?;
     Ok(Exit::Clean)
 }
 
@@ -76,10 +72,7 @@ fn text(report: &CauseReport) -> String {
     if !report.steps.is_empty() {
         text.push_str("\nsteps, each removed in turn\n");
         for step in &report.steps {
-            text.push_str(&wrap(
-                &format!("{}: {}", step.words, relevance(step.survives)),
-                "  ",
-            ));
+            text.push_str(&relevance(&step.words, step.survives));
         }
     }
     text
@@ -158,10 +151,7 @@ fn describe_choices(heading: &str, choices: &[ChoiceAblation]) -> String {
     let (others, decisive): (Vec<_>, Vec<_>) = choices.iter().partition(|choice| choice.survives);
     let mut text = format!("\n{heading}\n");
     for choice in decisive.iter().chain(others.iter().take(MAX_UNNEEDED)) {
-        text.push_str(&wrap(
-            &format!("{}: {}", choice.words, relevance(choice.survives)),
-            "  ",
-        ));
+        text.push_str(&relevance(&choice.words, choice.survives));
     }
     if others.len() > MAX_UNNEEDED {
         let _ = writeln!(
@@ -173,10 +163,12 @@ fn describe_choices(heading: &str, choices: &[ChoiceAblation]) -> String {
     text
 }
 
-fn relevance(survives: bool) -> &'static str {
-    if survives {
+/// Formats a step or a choice, which is not needed if the finding `survives` without it.
+fn relevance(words: &str, survives: bool) -> String {
+    let relevance = if survives {
         "not needed"
     } else {
         "NEEDED, the finding disappears without it"
-    }
+    };
+    wrap(&format!("{words}: {relevance}"), "  ")
 }

@@ -97,12 +97,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             }
         }
     }
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        let text = text(arguments, out, &report);
-        out.text(&text)?;
-    }
+    out.report(&report, |out| text(arguments, out, &report))?;
     let broken = report.checks.iter().any(|check| check.broken.is_some());
     Ok(match (broken, report.complete) {
         (true, _) => Exit::Flagged,

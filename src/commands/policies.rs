@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::text::format::wrap;
+use crate::render::text::format::{faint, name_with_aliases, wrap};
 use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
 
@@ -105,18 +105,14 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Some(name) => vec![named(name)?],
         None => PRESETS.iter().collect(),
     };
-    if out.json_wanted() {
-        out.json(&PolicyList {
-            schema: "rebound.policies/1",
-            policies: chosen.into_iter().map(PolicyEntry::from).collect(),
-        })?;
-        return Ok(Exit::Clean);
-    }
-    let text = match chosen[..] {
+    let report = PolicyList {
+        schema: "rebound.policies/1",
+        policies: chosen.iter().copied().map(PolicyEntry::from).collect(),
+    };
+    out.report(&report, |out| match chosen[..] {
         [one] => detail(out, one),
         _ => list(out, &chosen),
-    };
-    out.text(&text)?;
+    })?;
     Ok(Exit::Clean)
 }
 
@@ -153,20 +149,13 @@ fn list(out: &Output, presets: &[&Preset]) -> String {
 }
 
 fn description(out: &Output, preset: &Preset) -> String {
-    let mut name = out.paint(Style::Bold, preset.name);
-    if !preset.aliases.is_empty() {
-        name.push_str(&format!(" (also {})", preset.aliases.join(", ")));
-    }
+    let name = name_with_aliases(out, preset.name, preset.aliases);
     let source = match preset.release {
         Some(release) => format!("Source: {release}; {}", preset.source),
         None => format!("Source: {}", preset.source),
     };
     let represents = wrap(preset.represents, "  ");
     format!("{}{represents}{}", wrap(&name, ""), faint(out, &source))
-}
-
-fn faint(out: &Output, text: &str) -> String {
-    out.paint(Style::Faint, wrap(text, "  ").trim_end()) + "\n"
 }
 
 fn detail(out: &Output, preset: &Preset) -> String {

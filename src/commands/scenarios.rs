@@ -126,10 +126,9 @@ fn is_network_fault(action: &Action) -> bool {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match &arguments.name {
         Some(name) => out.text(find(name)?.json)?,
-        None if out.json_wanted() => out.json(&list()?)?,
         None => {
-            let text = render(&list()?, out);
-            out.text(&text)?;
+            let list = list()?;
+            out.report(&list, |out| render(&list, out))?;
         }
     }
     Ok(Exit::Clean)

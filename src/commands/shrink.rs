@@ -52,16 +52,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if let Some(path) = &arguments.out {
         files::write(path, report.text().as_bytes())?;
     }
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        out.text(&text(
-            arguments,
-            options.case.behaviour,
-            &report,
-            out.quiet(),
-        ))?;
-    }
+    out.report(&report, |out| {
+        text(arguments, options.case.behaviour, &report, out.quiet())
+    })?;
     Ok(if report.complete {
         Exit::Clean
     } else {

@@ -154,6 +154,19 @@ impl Output {
         self.json_text(serde_json::to_string_pretty(value))
     }
 
+    /// Prints a command's result: `report` with `--format json`, and otherwise its `text`.
+    pub fn report(
+        &mut self,
+        report: &impl Serialize,
+        text: impl FnOnce(&Output) -> String,
+    ) -> Result<(), Failure> {
+        if self.json_wanted() {
+            self.json(report)
+        } else {
+            self.text(&text(self))
+        }
+    }
+
     /// Prints `value` as one line of JSON.
     pub fn json_line(&mut self, value: &impl Serialize) -> Result<(), Failure> {
         self.json_text(serde_json::to_string(value))

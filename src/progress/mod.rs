@@ -23,21 +23,20 @@ use crate::render::text::format::{count, rate};
 
 mod title_bar;
 
+/// The progress bar of a sweep or a search.
+const SEEDS_TEMPLATE: &str = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
+
 /// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
 pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failure> {
     interrupts::enable_graceful_stop()?;
-    let seeds = options.seeds.count();
-    let template = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
-    let mut observer = ProgressObserver::new(out, seeds, template, &[]);
+    let mut observer = ProgressObserver::new(out, options.seeds.count(), SEEDS_TEMPLATE, &[]);
     Ok(rebound_batch::sweep(options, &mut observer)?)
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
 pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<SwarmResult, Failure> {
     interrupts::enable_graceful_stop()?;
-    let seeds = options.seeds.count();
-    let template = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
-    let mut observer = ProgressObserver::new(out, seeds, template, &[]);
+    let mut observer = ProgressObserver::new(out, options.seeds.count(), SEEDS_TEMPLATE, &[]);
     Ok(rebound_batch::swarm(options, &mut observer)?)
 }
 
@@ -141,19 +140,9 @@ impl Drop for ProgressObserver<'_> {
     }
 }
 
-impl Observer<SweepProgress> for ProgressObserver<'_> {
-    fn progress(&mut self, progress: &SweepProgress) -> ControlFlow<()> {
-        if !self.bar.is_hidden() {
-            let seconds = progress.elapsed.as_secs_f64().max(1e-9);
-            let per_second = |n: u64| rate(n as f64 / seconds);
-            self.bar.set_message(format!(
-                "{} seeds/s  {} events/s  {} flagged",
-                per_second(progress.seeds),
-                per_second(progress.events),
-                progress.flagged
-            ));
-        }
-        self.advance(progress.resumed, progress.seeds)
+impl<P: BarProgress> Observer<P> for ProgressObserver<'_> {
+    fn progress(&mut self, progress: &P) -> ControlFlow<()> {
+        progress.show(self)
     }
 
     fn warn(&mut self, message: &str) {
@@ -161,82 +150,85 @@ impl Observer<SweepProgress> for ProgressObserver<'_> {
     }
 }
 
-impl Observer<ShrinkProgress> for ProgressObserver<'_> {
-    fn progress(&mut self, progress: &ShrinkProgress) -> ControlFlow<()> {
-        if !self.bar.is_hidden() {
-            let size = progress.size;
-            self.bar.set_message(format!(
+/// The progress of a batch operation, as a progress bar shows it.
+trait BarProgress {
+    /// Updates the bar, and breaks after Ctrl-C.
+    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()>;
+}
+
+impl BarProgress for SweepProgress {
+    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
+        if !observer.bar.is_hidden() {
+            let seconds = self.elapsed.as_secs_f64().max(1e-9);
+            let per_second = |n: u64| rate(n as f64 / seconds);
+            observer.bar.set_message(format!(
+                "{} seeds/s  {} events/s  {} flagged",
+                per_second(self.seeds),
+                per_second(self.events),
+                self.flagged
+            ));
+        }
+        observer.advance(self.resumed, self.seeds)
+    }
+}
+
+impl BarProgress for ShrinkProgress {
+    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
+        if !observer.bar.is_hidden() {
+            let size = self.size;
+            observer.bar.set_message(format!(
                 "smallest so far: {}, {}, {}",
                 count(size.clients, "client"),
                 count(size.steps, "step"),
                 count(size.choices, "choice")
             ));
         }
-        self.advance(0, progress.trials)
-    }
-
-    fn warn(&mut self, message: &str) {
-        print_message(message);
+        observer.advance(0, self.trials)
     }
 }
 
-impl Observer<ExploreProgress> for ProgressObserver<'_> {
-    fn progress(&mut self, progress: &ExploreProgress) -> ControlFlow<()> {
-        if !self.bar.is_hidden() {
-            let bounds = progress.bounds;
-            self.bar.set_message(format!(
+impl BarProgress for ExploreProgress {
+    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
+        if !observer.bar.is_hidden() {
+            let bounds = self.bounds;
+            observer.bar.set_message(format!(
                 "{} deep, with {} of {} each",
-                progress.depth,
+                self.depth,
                 count(bounds.clients.into(), "client"),
                 count(bounds.commands.into(), "command")
             ));
         }
-        self.advance(0, progress.states)
-    }
-
-    fn warn(&mut self, message: &str) {
-        print_message(message);
+        observer.advance(0, self.states)
     }
 }
 
-impl Observer<CompareProgress> for ProgressObserver<'_> {
-    fn progress(&mut self, progress: &CompareProgress) -> ControlFlow<()> {
-        if !self.bar.is_hidden()
-            && let Some(plan) = self.plans.get(progress.scenario)
+impl BarProgress for CompareProgress {
+    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
+        if !observer.bar.is_hidden()
+            && let Some(plan) = observer.plans.get(self.scenario)
         {
-            self.bar.set_message(plan.name.clone());
+            observer.bar.set_message(plan.name.clone());
         }
-        self.advance(progress.resumed, progress.runs)
-    }
-
-    fn warn(&mut self, message: &str) {
-        print_message(message);
+        observer.advance(self.resumed, self.runs)
     }
 }
 
-impl Observer<MutateProgress> for ProgressObserver<'_> {
-    fn progress(&mut self, progress: &MutateProgress) -> ControlFlow<()> {
-        self.bar.set_length(progress.of);
-        self.advance(0, progress.tried)
-    }
-
-    fn warn(&mut self, message: &str) {
-        print_message(message);
+impl BarProgress for MutateProgress {
+    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
+        observer.bar.set_length(self.of);
+        observer.advance(0, self.tried)
     }
 }
 
-impl Observer<CheckProgress> for ProgressObserver<'_> {
-    fn progress(&mut self, progress: &CheckProgress) -> ControlFlow<()> {
-        self.bar.set_length(progress.of as u64);
-        for item in &progress.failed {
+impl BarProgress for CheckProgress {
+    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
+        observer.bar.set_length(self.of as u64);
+        for item in &self.failed {
             let scenario = escape(&item.scenario);
-            self.bar
+            observer
+                .bar
                 .println(format!("FAILED  {scenario} under {}", item.behaviour));
         }
-        self.advance(0, progress.judged as u64)
-    }
-
-    fn warn(&mut self, message: &str) {
-        print_message(message);
+        observer.advance(0, self.judged as u64)
     }
 }

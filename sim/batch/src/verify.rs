@@ -35,6 +35,16 @@ pub struct RunSpec {
 }
 
 impl RunSpec {
+    /// Creates a run without a schedule, whose seed decides every random choice.
+    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seed: u64) -> RunSpec {
+        RunSpec {
+            plan,
+            behaviour,
+            seed,
+            schedule: None,
+        }
+    }
+
     /// Executes the run in a fresh world.
     ///
     /// # Errors

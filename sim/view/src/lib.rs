@@ -18,6 +18,7 @@ mod timeline;
 
 pub use choice::describe_choice;
 pub use flagged::first_flagged;
+pub use format::{count, grouped};
 pub use run::{
     ChangedHost, ClientState, ClientView, CommandState, CommandView, FaultState, Hop, NodeState,
     NodeView, RoleStatus, RunState, StateReport,

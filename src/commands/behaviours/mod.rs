@@ -15,8 +15,8 @@ use self::remedies::RemedyEntry;
 use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, STANDALONE, VersionRule};
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, Style};
-use crate::render::text::format::wrap;
+use crate::output::Output;
+use crate::render::text::format::{faint, name_with_aliases, wrap};
 use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
@@ -149,20 +149,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         [one] => one.remedies.iter().collect(),
         _ => Remedy::ALL.to_vec(),
     };
-    if out.json_wanted() {
-        out.json(&BehaviourList {
-            schema: "rebound.behaviours/1",
-            behaviours: chosen.into_iter().map(BehaviourEntry::from).collect(),
-            remedies: remedies.into_iter().map(RemedyEntry::from).collect(),
-        })?;
-        return Ok(Exit::Clean);
-    }
-    let text = match chosen[..] {
+    let report = BehaviourList {
+        schema: "rebound.behaviours/1",
+        behaviours: chosen.iter().copied().map(BehaviourEntry::from).collect(),
+        remedies: remedies.iter().copied().map(RemedyEntry::from).collect(),
+    };
+    out.report(&report, |out| match chosen[..] {
         [one] if remedies.is_empty() => detail(out, one),
         [one] => detail(out, one) + &remedies::text(out, "Its remedies:", &remedies),
         _ => table(out, &chosen) + &remedies::text(out, HEADING, &remedies),
-    };
-    out.text(&text)?;
+    })?;
     Ok(Exit::Clean)
 }
 
@@ -247,16 +243,9 @@ fn push_rules(table: &mut TextTable, rules: &[VersionRule], behaviours: &[&Behav
 }
 
 fn description(out: &Output, behaviour: &Behaviour) -> String {
-    let mut name = out.paint(Style::Bold, behaviour.name);
-    if !behaviour.aliases.is_empty() {
-        name.push_str(&format!(" (also {})", behaviour.aliases.join(", ")));
-    }
-    let summary = wrap(behaviour.summary, "  ");
-    let source = wrap(&format!("Source: {}", behaviour.source), "  ");
-    format!(
-        "{name}\n{summary}{}",
-        out.paint(Style::Faint, source.trim_end())
-    ) + "\n"
+    let name = name_with_aliases(out, behaviour.name, behaviour.aliases);
+    let source = faint(out, &format!("Source: {}", behaviour.source));
+    format!("{name}\n{}{source}", wrap(behaviour.summary, "  "))
 }
 
 fn detail(out: &Output, behaviour: &Behaviour) -> String {

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::output::{Output, Style};
-use crate::render::text::format::wrap;
+use crate::render::text::format::{faint, wrap};
 
 /// A change of one rule, which can be added to a version.
 #[derive(Serialize, JsonSchema)]
@@ -78,8 +78,7 @@ pub(super) fn text(out: &Output, heading: &str, remedies: &[Remedy]) -> String {
         ] {
             text.push_str(&wrap(&format!("{label}{words}"), "  "));
         }
-        let source = wrap(&format!("Source: {}", entry.source), "  ");
-        text.push_str(&(out.paint(Style::Faint, source.trim_end()) + "\n"));
+        text.push_str(&faint(out, &format!("Source: {}", entry.source)));
     }
     text
 }

@@ -360,17 +360,11 @@ pub(super) fn promotion(behaviour: &Behaviour) -> &'static str {
 }
 
 pub(super) fn redirect_epoch(behaviour: &Behaviour) -> bool {
-    match behaviour.redirect_epoch {
-        RedirectEpoch::Absent => false,
-        RedirectEpoch::Carried => true,
-    }
+    behaviour.redirect_epoch == RedirectEpoch::Carried
 }
 
 pub(super) fn client_guard(behaviour: &Behaviour) -> bool {
-    match behaviour.client_guard {
-        ClientGuard::AsLibrary => false,
-        ClientGuard::Everywhere => true,
-    }
+    behaviour.client_guard == ClientGuard::Everywhere
 }
 
 pub(super) fn postponed_unblock(behaviour: &Behaviour) -> &'static str {

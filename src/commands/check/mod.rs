@@ -85,12 +85,7 @@ fn check_and_print(
     ci_report.heading = check_totals(&report.totals);
     let document = Document::Check(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        let text = text::text(out, &report, arguments.passed);
-        out.text(&text)?;
-    }
+    out.report(&report, |out| text::text(out, &report, arguments.passed))?;
     if report.items.is_empty() {
         let nothing = Failure {
             exit: Exit::NothingRan,
@@ -101,10 +96,9 @@ fn check_and_print(
         };
         print_message(&nothing.message);
         ci_report.record_failure(&nothing);
+        return Ok(nothing.exit);
     }
-    Ok(if report.items.is_empty() {
-        Exit::NothingRan
-    } else if report.totals.failed > 0 {
+    Ok(if report.totals.failed > 0 {
         Exit::Flagged
     } else if report.totals.drifted > 0 {
         Exit::Drifted

@@ -59,12 +59,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         judged.collect()
     });
     let report = HistoriesReport::new(reports);
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        let text = text::text(out, &report);
-        out.text(&text)?;
-    }
+    out.report(&report, |out| text::text(out, &report))?;
     Ok(exit(&report))
 }
 

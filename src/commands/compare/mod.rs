@@ -161,17 +161,12 @@ impl TableArgument {
         summary: &SummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        if out.json_wanted() {
-            out.json(report)?;
-        } else {
-            let text = match self.table {
-                TableLayout::Terminal if out.quiet() => table::verdicts(report),
-                TableLayout::Terminal => table::terminal(out, report, warnings),
-                TableLayout::Markdown => table::markdown(report),
-                TableLayout::Csv => table::csv(report),
-            };
-            out.text(&text)?;
-        }
+        out.report(report, |out| match self.table {
+            TableLayout::Terminal if out.quiet() => table::verdicts(report),
+            TableLayout::Terminal => table::terminal(out, report, warnings),
+            TableLayout::Markdown => table::markdown(report),
+            TableLayout::Csv => table::csv(report),
+        })?;
         out.flush()?;
         summary.write(|| format!("{}\n", table::markdown(report)))?;
         let scenarios = report.scenarios.iter();

@@ -75,12 +75,11 @@ pub fn run(
         };
         std::fs::create_dir_all(folder).map_err(failed)?;
     }
-    let binaries: Result<Vec<ServerBinary>, Failure> = arguments
+    let binaries = arguments
         .server
         .iter()
-        .map(|path| Ok(ServerBinary::find(path, forced)?))
-        .collect();
-    let binaries = binaries?;
+        .map(|path| ServerBinary::find(path, forced));
+    let binaries = binaries.collect::<Result<Vec<_>, _>>()?;
     let timeout = Duration::from_secs(arguments.timeout);
     if let Some(seeds) = &arguments.random {
         if let Some(folder) = &arguments.out {
@@ -98,8 +97,7 @@ pub fn run(
         let items: Vec<RandomTrial<'_>> = items.collect();
         let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
             let name = || format!("while running {}", random::name(item.seed));
-            let outcome = catch(name, || item.run(arguments.out.as_deref()))??;
-            Ok(ConformRun::random(item.binary, outcome))
+            catch(name, || item.run(arguments.out.as_deref()))?
         });
         return Ok(Comparisons {
             runs,

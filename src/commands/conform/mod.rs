@@ -95,12 +95,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
     };
     let report = ConformReport::new(comparisons.runs, comparisons.together);
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        let text = report.text(out);
-        out.text(&text)?;
-    }
+    out.report(&report, |out| report.text(out))?;
     if let Some(failure) = comparisons.failure {
         return Err(failure);
     }

@@ -15,6 +15,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
+use super::report::ConformRun;
 use super::stories::Stories;
 use super::trial::LiveTrial;
 use crate::exit::Failure;
@@ -53,13 +54,6 @@ pub struct RandomTrial<'a> {
     pub timeout: Duration,
     /// The most candidates to try when minimising. Each takes a few seconds.
     pub tries: u32,
-}
-
-/// The result of a [`RandomTrial`].
-pub struct RandomOutcome {
-    pub agreement: Agreement,
-    pub thrown_away: u32,
-    pub random: RandomRun,
 }
 
 /// One live run and its comparison.
@@ -105,19 +99,19 @@ impl RandomTrial<'_> {
     ///
     /// # Errors
     /// If the servers cannot be started, or a file cannot be written.
-    pub fn run(&self, folder: Option<&Path>) -> Result<RandomOutcome, Failure> {
+    pub fn run(&self, folder: Option<&Path>) -> Result<ConformRun, Failure> {
         let scenario = rebound_generate::drivable(self.seed);
         let first = self.repeat(&plan(&scenario, self.seed)?, None)?;
         let mut thrown_away = first.thrown_away;
         if first.persistent.is_empty() {
-            return Ok(RandomOutcome {
-                agreement: first.last.agreement,
+            return Ok(ConformRun {
                 thrown_away,
-                random: RandomRun {
+                random: Some(RandomRun {
                     seed: self.seed,
                     once: first.observed.into_iter().collect(),
                     smallest: None,
-                },
+                }),
+                ..ConformRun::new(&self.binary.path, first.last.agreement)
             });
         }
         let wanted = first.persistent.clone();
@@ -147,14 +141,14 @@ impl RandomTrial<'_> {
         if let Some(folder) = folder {
             smallest.save(folder, self, &best.last.agreement)?;
         }
-        Ok(RandomOutcome {
-            agreement: best.last.agreement,
+        Ok(ConformRun {
             thrown_away,
-            random: RandomRun {
+            random: Some(RandomRun {
                 seed: self.seed,
                 once: Vec::new(),
                 smallest: Some(smallest),
-            },
+            }),
+            ..ConformRun::new(&self.binary.path, best.last.agreement)
         })
     }
 

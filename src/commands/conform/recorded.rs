@@ -107,7 +107,7 @@ fn unreadable(file: &Path, why: String) -> ConformRun {
         compared: 0,
         outcome: ObservationOutcome::NotCompared { why },
     };
-    recorded_run(
+    ConformRun::new(
         file,
         Agreement {
             label: name.into_owned(),
@@ -119,19 +119,6 @@ fn unreadable(file: &Path, why: String) -> ConformRun {
             observations: vec![row],
         },
     )
-}
-
-fn recorded_run(file: &Path, agreement: Agreement) -> ConformRun {
-    ConformRun {
-        source: file.display().to_string(),
-        agreement,
-        not_judged: Vec::new(),
-        left_out: Vec::new(),
-        findings: Vec::new(),
-        recording: None,
-        thrown_away: 0,
-        random: None,
-    }
 }
 
 /// Adds `path` to `files` or, if it is a folder, the recordings below it in sorted order.
@@ -172,7 +159,7 @@ fn compare(
     };
     let agreement =
         compare_recording(&lines, behaviour).map_err(|error| format!("{shown}: {error}"))?;
-    Ok((recorded_run(file, agreement), lines, behaviour))
+    Ok((ConformRun::new(file, agreement), lines, behaviour))
 }
 
 /// The limit on a recording's uncompressed size, far above that of any real one.

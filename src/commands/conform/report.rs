@@ -1,13 +1,14 @@
 //! The JSON and text output of `rebound conform`.
 
+use std::path::Path;
+
 use rebound_conform::Agreement;
-use rebound_conform::live::ServerBinary;
 use rebound_conform::live::verdict::{FindingVerdict, LiveVerdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::list::UnsupportedPart;
-use super::random::{RandomOutcome, RandomRun};
+use super::random::RandomRun;
 use super::repeated::{RepeatVerdict, RepeatedRuns};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};
@@ -54,17 +55,17 @@ pub struct ConformRun {
 }
 
 impl ConformRun {
-    /// Returns the entry for a random scenario.
-    pub fn random(binary: &ServerBinary, outcome: RandomOutcome) -> ConformRun {
+    /// Creates a run that has only an agreement. `source` is the server binary or the recording.
+    pub fn new(source: &Path, agreement: Agreement) -> ConformRun {
         ConformRun {
-            source: binary.path.display().to_string(),
-            agreement: outcome.agreement,
+            source: source.display().to_string(),
+            agreement,
             not_judged: Vec::new(),
             left_out: Vec::new(),
             findings: Vec::new(),
             recording: None,
-            thrown_away: outcome.thrown_away,
-            random: Some(outcome.random),
+            thrown_away: 0,
+            random: None,
         }
     }
 
@@ -116,7 +117,7 @@ impl ConformReport {
                     out.paint(Style::Good, "agrees"),
                     run.agreement.title(),
                     run.agreement.behaviour,
-                    grouped(run.compared())
+                    grouped(run.agreement.compared().into())
                 ));
             }
         }
@@ -158,10 +159,6 @@ impl ConformReport {
 }
 
 impl ConformRun {
-    fn compared(&self) -> u64 {
-        u64::from(self.agreement.compared())
-    }
-
     fn text(&self, out: &Output) -> String {
         let word = if self.agrees() {
             out.paint(Style::Good, "agrees")

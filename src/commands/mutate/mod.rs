@@ -50,12 +50,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
     };
     let report = progress::mutate(&options, out)?;
-    if out.json_wanted() {
-        out.json(&report)?;
-    } else {
-        let text = text::text(out, &report);
-        out.text(&text)?;
-    }
+    out.report(&report, |out| text::text(out, &report))?;
     Ok(verdict(&report))
 }
 

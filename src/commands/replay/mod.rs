@@ -205,18 +205,10 @@ fn print_story(
 
 fn filter(arguments: &Arguments, case: &RunSpec) -> Result<StoryFilter, Failure> {
     let names = case.names();
-    let clients: Result<Vec<_>, _> = arguments
-        .client
-        .iter()
-        .map(|client| names.client_named(client))
-        .collect();
-    let clients = clients.map_err(Failure::usage)?;
-    let nodes: Result<Vec<_>, _> = arguments
-        .node
-        .iter()
-        .map(|node| names.node_named(node))
-        .collect();
-    let nodes = nodes.map_err(Failure::usage)?;
+    let clients = arguments.client.iter().map(|name| names.client_named(name));
+    let clients: Vec<_> = clients.collect::<Result<_, _>>().map_err(Failure::usage)?;
+    let nodes = arguments.node.iter().map(|name| names.node_named(name));
+    let nodes: Vec<_> = nodes.collect::<Result<_, _>>().map_err(Failure::usage)?;
     let mut filter = if arguments.all {
         StoryFilter {
             clients: (!clients.is_empty()).then_some(clients),

@@ -10,7 +10,7 @@ use rebound_view::{ClientState, NodeState, RunState, StateReport, StoryFilter};
 
 use crate::exit::{Failure, check_identical};
 use crate::output::{Output, Style};
-use crate::render::text::format::{count, grouped, instant};
+use crate::render::text::format::{client_totals, count, grouped, instant};
 use crate::render::text::table::TextAlign::Left;
 use crate::render::text::table::TextTable;
 use rebound_batch::verify::RunSpec;
@@ -46,11 +46,7 @@ pub fn show(
         let names: Vec<_> = nodes.iter().map(|node| case.names().node(*node)).collect();
         state.nodes.retain(|node| names.contains(&&*node.node));
     }
-    if out.json_wanted() {
-        return out.json(&state);
-    }
-    let text = text(out, &state, report, chosen.is_empty());
-    out.text(&text)
+    out.report(&state, |out| text(out, &state, report, chosen.is_empty()))
 }
 
 /// Applies the records before `until` to `run`.
@@ -100,7 +96,8 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
         table.push([&*node.node, &state]);
     }
     for client in &listed {
-        table.push([&*client.client, &describe_client(client)]);
+        let state = format!("{client}; so far {}", client_totals(client));
+        table.push([&*client.client, &state]);
     }
     text += &table.render();
     if !others.is_empty() {
@@ -118,16 +115,6 @@ fn node_style(node: &NodeState) -> Option<Style> {
     } else {
         None
     }
-}
-
-fn describe_client(client: &ClientState) -> String {
-    format!(
-        "{client}; so far {} served, {} failed, {}, {}",
-        grouped(client.served),
-        grouped(client.failed),
-        count(client.hops, "redirect"),
-        count(client.bounces, "bounce")
-    )
 }
 
 /// Summarises the clients that are not listed individually.

@@ -181,26 +181,22 @@ fn announce(
 impl Arguments {
     /// Returns the first given option that controls how a scenario is run.
     fn run_option(&self) -> Option<&'static str> {
-        let options = [
+        first_given(&[
             ("--seed", self.seed.is_some()),
             ("--seeds", self.seeds.is_some()),
             ("--behaviour", self.behaviour.behaviour.is_some()),
             ("--behaviours", self.behaviours.is_some()),
             ("--jobs", self.jobs.is_given()),
-        ];
-        let given = options.into_iter().find(|(_, given)| *given);
-        given.map(|(option, _)| option)
+        ])
     }
 
     /// Returns the first given option that controls a run's diagram.
     fn diagram_option(&self) -> Option<&'static str> {
-        let options = [
+        first_given(&[
             ("--scenario", self.scenario.is_some()),
             ("--from", self.window.from.is_some()),
             ("--until", self.window.until.is_some()),
-        ];
-        let given = options.into_iter().find(|(_, given)| *given);
-        given.map(|(option, _)| option)
+        ])
     }
 }
 
@@ -253,27 +249,20 @@ fn add_diagram(
     document: Document,
     out: &Output,
 ) -> Result<Document, Failure> {
-    let kind = document.kind();
-    match document {
-        Document::Run(run) => {
-            let window = arguments.window.window()?;
-            let named = arguments.scenario.as_deref();
-            let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
-            let drawn =
-                out.with_spinner(&title, || redraw::redraw(run.report, path, named, window))?;
-            Ok(Document::Run(Box::new(drawn)))
-        }
-        Document::SideBySide(_)
-        | Document::Sweep(_)
-        | Document::Compare(_)
-        | Document::Check(_) => match arguments.diagram_option() {
-            Some(option) => Err(Failure::usage(format!(
-                "{option} applies to the diagram of a run, but {} is a report of `rebound {}`",
-                path.display(),
-                kind.name()
-            ))),
-            None => Ok(document),
-        },
+    if let Document::Run(run) = document {
+        let window = arguments.window.window()?;
+        let named = arguments.scenario.as_deref();
+        let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
+        let drawn = out.with_spinner(&title, || redraw::redraw(run.report, path, named, window))?;
+        return Ok(Document::Run(Box::new(drawn)));
+    }
+    match arguments.diagram_option() {
+        Some(option) => Err(Failure::usage(format!(
+            "{option} applies to the diagram of a run, but {} is a report of `rebound {}`",
+            path.display(),
+            document.kind().name()
+        ))),
+        None => Ok(document),
     }
 }
 
@@ -296,4 +285,11 @@ fn reject_run_options(
         ))),
         None => Ok(()),
     }
+}
+
+/// Returns the name of the first option that is given.
+fn first_given(options: &[(&'static str, bool)]) -> Option<&'static str> {
+    options
+        .iter()
+        .find_map(|(option, given)| given.then_some(*option))
 }

@@ -52,12 +52,7 @@ pub fn redraw(
             report.scenario, report.scenario_hash
         )),
         (Some(plan), Ok(behaviour), Ok(seed)) => {
-            let case = RunSpec {
-                plan,
-                behaviour,
-                seed,
-                schedule: None,
-            };
+            let case = RunSpec::new(plan, behaviour, seed);
             let again = capture(&case, window)?;
             if again.report.trace_hash == report.trace_hash {
                 again.details

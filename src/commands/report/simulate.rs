@@ -7,7 +7,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_batch::{CheckOptions, CompareOptions, Seeds, SweepOptions};
 use rebound_sim::results::Verdict;
 
-use super::Arguments;
+use super::{Arguments, first_given};
 use crate::arguments::{RunArguments, SeedRange, load};
 use crate::commands::{cause, compare};
 use crate::exit::{Exit, Failure};
@@ -103,11 +103,8 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
         ("--seed", arguments.seed.is_some()),
         ("--behaviour", arguments.behaviour.behaviour.is_some()),
         ("--behaviours", arguments.behaviours.is_some()),
-        ("--scenario", arguments.scenario.is_some()),
-        ("--from", arguments.window.from.is_some()),
-        ("--until", arguments.window.until.is_some()),
     ];
-    if let Some((option, _)) = others.into_iter().find(|(_, given)| *given) {
+    if let Some(option) = first_given(&others).or(arguments.diagram_option()) {
         return Err(Failure::usage(format!(
             "{option} applies to a scenario, but {shown} is a folder of scenarios to check: \
              leave it out, or name the scenario"
@@ -162,12 +159,9 @@ fn side_by_side_document(
     let window = arguments.window.window()?;
     let seed = arguments.seed.unwrap_or(RunArguments::DEFAULT_SEED);
     let (plan, _) = load(scenario, None)?;
-    let cases = behaviours.into_iter().map(|behaviour| RunSpec {
-        plan: plan.clone(),
-        behaviour,
-        seed,
-        schedule: None,
-    });
+    let cases = behaviours
+        .into_iter()
+        .map(|behaviour| RunSpec::new(plan.clone(), behaviour, seed));
     let cases: Vec<RunSpec> = cases.collect();
     out.with_spinner(&cases[0].title(), || {
         Ok(Document::SideBySide(Box::new(SideBySide::new(
@@ -190,11 +184,7 @@ fn run_document(
     };
     let case = run.case(arguments.seed)?;
     let window = arguments.window.window()?;
-    let cause = if arguments.cause {
-        Some(cause::of(&case, out)?)
-    } else {
-        None
-    };
+    let cause = arguments.cause.then(|| cause::of(&case, out)).transpose()?;
     out.with_spinner(&case.title(), || {
         let drawn = RunPageData {
             cause,

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use rebound_sim::results::{CheckId, MODEL};
+use rebound_sim::results::CheckId;
 
 use super::finished::FinishedSweep;
-use super::text::{featured_seed, seeds_done, verdicts, worst};
+use super::text::{current_plan, featured_seed, seed_to_inspect, seeds_done, verdicts, worst};
 use crate::render::ci::{CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
 use crate::render::report::{Document, page};
 use crate::render::text::baseline;
@@ -100,8 +100,7 @@ impl FinishedSweep<'_> {
     }
 
     fn verdict_case(&self) -> CiCase {
-        let inconclusive = || self.report.inconclusive_seeds.first.first()?.parse().ok();
-        let seed = featured_seed(self.report).or_else(inconclusive);
+        let seed = seed_to_inspect(self.report);
         let failed_steps = self.report.steps.iter().filter(|step| step.failed > 0);
         CiCase {
             status: self.verdict().into(),
@@ -121,7 +120,7 @@ impl FinishedSweep<'_> {
 
     /// Returns the run to show, unless this program cannot repeat it.
     fn reproducer(&self, seed: u64, checks: Vec<CheckId>) -> Option<Reproducer> {
-        let plan = self.plan.filter(|_| self.report.model == MODEL)?;
+        let plan = current_plan(self)?;
         Some(Reproducer {
             seed,
             plan: Arc::clone(plan),

@@ -14,7 +14,7 @@ use crate::arguments::baseline::{self, BaselineArguments};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::ci::CiReport;
-use crate::render::text::format::model_notice;
+use crate::render::text::format::{model_notice, scenario_file};
 
 /// A sweep's result, with its inputs.
 pub struct FinishedSweep<'a> {
@@ -70,10 +70,7 @@ impl<'a> FinishedSweep<'a> {
 
     /// Returns the scenario's path, or its likely file name if the checkpoint has no path.
     pub fn path(&self) -> String {
-        match self.report.scenario_path.as_str() {
-            "" => format!("{}.json", self.report.scenario),
-            path => path.to_owned(),
-        }
+        scenario_file(&self.report.scenario_path, &self.report.scenario)
     }
 
     /// Returns the command that replays `seed`, or the reason why it cannot be replayed.
@@ -94,13 +91,8 @@ impl<'a> FinishedSweep<'a> {
             self.behaviour.name
         );
         cases::add(ci_report, self);
-        if out.json_wanted() {
-            let timing = self.progress.filter(|_| self.timing);
-            out.json(&TimedReport::new(self.report, timing))?;
-        } else {
-            let text = text::text(out, self);
-            out.text(&text)?;
-        }
+        let timed = TimedReport::new(self.report, self.progress.filter(|_| self.timing));
+        out.report(&timed, |out| text::text(out, self))?;
         out.flush()
     }
 

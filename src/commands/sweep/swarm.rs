@@ -71,12 +71,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
     let finished = FinishedSweep::new(&sweep, &report.sweep, Some(&result.progress), &earlier);
-    if out.json_wanted() {
-        out.json(report)?;
-    } else {
-        let text = text(out, arguments, &finished, report);
-        out.text(&text)?;
-    }
+    out.report(report, |out| text(out, arguments, &finished, report))?;
     out.flush()?;
     Ok(finished.exit(&arguments.since))
 }

@@ -14,8 +14,8 @@ use super::finished::FinishedSweep;
 use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    Figures, count, figure_rows, grouped, not_judged_row, rate, row, share, unvalidated_row,
-    verdict, wrapped_row,
+    Figures, count, figure_rows, grouped, not_judged_row, rate, row, seed_list, share,
+    unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::summary::warnings::{self, Versions};
 use crate::render::text::summary::{Opening, paragraph};
@@ -63,11 +63,7 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
             .map(|it| paragraph(it, "")),
     );
     text.extend(main_finding(finished).map(|finding| run::explain(out, &finding)));
-    let inconclusive = || report.inconclusive_seeds.first.first()?.parse().ok();
-    if let (Some(seed), Some(plan)) = (
-        featured_seed(report).or_else(inconclusive),
-        current_plan(finished),
-    ) {
+    if let (Some(seed), Some(plan)) = (seed_to_inspect(report), current_plan(finished)) {
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
             shell_path(&plan.path),
@@ -103,19 +99,18 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
 }
 
 /// Returns the scenario if this build can reproduce the sweep's runs.
-fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
+pub fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
     finished.plan.filter(|_| finished.report.model == MODEL)
 }
 
 /// Repeats the seed that the text points to, since a sweep keeps no explanations.
 fn main_finding(finished: &FinishedSweep<'_>) -> Option<Finding> {
     let seed = featured_seed(finished.report)?;
-    let case = RunSpec {
-        plan: Arc::clone(current_plan(finished)?),
-        behaviour: finished.behaviour,
+    let case = RunSpec::new(
+        Arc::clone(current_plan(finished)?),
+        finished.behaviour,
         seed,
-        schedule: None,
-    };
+    );
     let report = case.run(&mut NoTrace).ok()?;
     let mut findings = report.worst_first().into_iter();
     findings
@@ -295,13 +290,7 @@ fn seed_row(label: &str, seeds: &SeedList) -> String {
     if seeds.count == 0 {
         return String::new();
     }
-    let first = seeds.first.join(", ");
-    let more = seeds.count - seeds.first.len() as u64;
-    if more == 0 {
-        wrapped_row(label, &format!("seeds {first}"))
-    } else {
-        wrapped_row(label, &format!("seeds {first} and {} more", grouped(more)))
-    }
+    wrapped_row(label, &format!("seeds {}", seed_list(seeds)))
 }
 
 /// Returns the seed to show as an example: the one with the longest chain if it is known to be
@@ -314,4 +303,9 @@ pub fn featured_seed(report: &SweepReport) -> Option<u64> {
             || report.flagged_seeds.first.contains(&worst.seed)
     });
     worst.map_or(first, |worst| &worst.seed).parse().ok()
+}
+
+/// Returns the featured seed or, if no run is flagged, the first inconclusive one.
+pub fn seed_to_inspect(report: &SweepReport) -> Option<u64> {
+    featured_seed(report).or_else(|| report.inconclusive_seeds.first.first()?.parse().ok())
 }

@@ -24,10 +24,7 @@ pub fn lines(ci_report: &CiReport) -> String {
 }
 
 fn of_level(ci_report: &CiReport, level: Severity) -> String {
-    let kind = match level {
-        Severity::Error => "error",
-        Severity::Warning => "warning",
-    };
+    let kind: &str = level.into();
     let problems = ci_report.problems();
     let cases: Vec<_> = problems.filter(|(rule, _)| rule.level() == level).collect();
     let shown = match cases.len() {

@@ -74,12 +74,7 @@ impl Reproducer {
     /// # Errors
     /// If the model panics.
     pub fn explain(&self) -> Result<Option<Explanation>, Error> {
-        let case = RunSpec {
-            plan: Arc::clone(&self.plan),
-            behaviour: self.behaviour,
-            seed: self.seed,
-            schedule: None,
-        };
+        let case = RunSpec::new(Arc::clone(&self.plan), self.behaviour, self.seed);
         let report = case.run(&mut NoTrace)?;
         let rank = |finding: &Finding| self.checks.iter().position(|one| *one == finding.check);
         let findings = report.worst_first().into_iter();

@@ -9,7 +9,10 @@ use crate::exit::Failure;
 /// Renders the XML document.
 pub fn document(ci_report: &CiReport) -> Result<String, Failure> {
     let mut report = Report::new(ci_report.command);
-    for suite in suites(ci_report) {
+    for (scenario, cases) in ci_report.by_scenario() {
+        let mut suite = TestSuite::new(escape(scenario));
+        suite.extra.insert("file".into(), escape(scenario).into());
+        suite.add_test_cases(cases.into_iter().map(test_case));
         report.add_test_suite(suite);
     }
     let skipped = format!(" skipped=\"{}\"", report.skipped);
@@ -18,23 +21,6 @@ pub fn document(ci_report: &CiReport) -> Result<String, Failure> {
         .map_err(|error| Failure::usage(format!("cannot write JUnit XML: {error}")))?;
     // The JUnit schema allows `skipped` on a suite, but not on the root element.
     Ok(xml.replacen(&skipped, "", 1))
-}
-
-/// Groups the cases by scenario, in order of first appearance.
-fn suites(ci_report: &CiReport) -> Vec<TestSuite> {
-    let mut suites: Vec<(&str, TestSuite)> = Vec::new();
-    for case in &ci_report.cases {
-        let index = suites.iter().position(|(name, _)| *name == case.scenario);
-        let index = index.unwrap_or_else(|| {
-            let mut suite = TestSuite::new(escape(&case.scenario));
-            let file = escape(&case.scenario);
-            suite.extra.insert("file".into(), file.into());
-            suites.push((&case.scenario, suite));
-            suites.len() - 1
-        });
-        suites[index].1.add_test_case(test_case(case));
-    }
-    suites.into_iter().map(|(_, suite)| suite).collect()
 }
 
 /// Converts a scenario path to a class name. CI systems treat the part before the last dot as a

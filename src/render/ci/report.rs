@@ -5,6 +5,7 @@ use std::path::Path;
 use rebound_batch::baseline::FindingStatus;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
+use strum::{IntoStaticStr, VariantArray};
 
 use super::explanation::{Explanation, Reproducer};
 use super::location::SourceLocation;
@@ -54,6 +55,18 @@ impl CiReport {
             .filter_map(|case| Some((case.rule()?, case)))
     }
 
+    /// Returns the cases of each scenario, in the order in which the scenarios first appear.
+    pub fn by_scenario(&self) -> Vec<(&str, Vec<&CiCase>)> {
+        let mut groups: Vec<(&str, Vec<&CiCase>)> = Vec::new();
+        for case in &self.cases {
+            match groups.iter_mut().find(|(name, _)| *name == case.scenario) {
+                Some((_, cases)) => cases.push(case),
+                None => groups.push((&case.scenario, vec![case])),
+            }
+        }
+        groups
+    }
+
     /// Returns the passing cases that had a finding in an earlier report.
     pub fn resolved(&self) -> impl Iterator<Item = &CiCase> {
         let cases = self.cases.iter();
@@ -75,16 +88,11 @@ impl CiReport {
             .filter(is_explainable)
             .take(CiReport::MAX_EXPLAINED)
         {
-            let explanation = case
-                .reproducer
-                .as_ref()
-                .map(Reproducer::explain)
-                .transpose()?;
-            case.explanation = explanation.flatten();
-            let origin = case
-                .explanation
-                .as_ref()
-                .and_then(|explanation| explanation.origin.as_ref());
+            let Some(reproducer) = &case.reproducer else {
+                continue;
+            };
+            case.explanation = reproducer.explain()?;
+            let origin = case.explanation.as_ref().and_then(|it| it.origin.as_ref());
             if let (None, Some(origin)) = (case.place.position, origin) {
                 case.place = origin.clone();
             }
@@ -150,7 +158,8 @@ pub enum CaseSubject {
 }
 
 /// The result of a case.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "lowercase")]
 pub enum CaseStatus {
     Passed,
     /// The result is as expected, but the trace hash has changed.
@@ -161,6 +170,7 @@ pub enum CaseStatus {
     /// An error prevented the case from running.
     Broken,
     /// Too few seeds were run to judge it.
+    #[strum(serialize = "not judged")]
     NotJudged,
 }
 
@@ -175,15 +185,8 @@ impl From<Verdict> for CaseStatus {
 }
 
 impl CaseStatus {
-    pub const fn name(self) -> &'static str {
-        match self {
-            CaseStatus::Passed => "passed",
-            CaseStatus::Drifted => "drifted",
-            CaseStatus::Failed => "failed",
-            CaseStatus::Inconclusive => "inconclusive",
-            CaseStatus::Broken => "broken",
-            CaseStatus::NotJudged => "not judged",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -1,9 +1,11 @@
 //! The rules that CI results refer to: the checks, and the assertions of the commands.
 
 use rebound_sim::results::CheckId;
+use strum::IntoStaticStr;
 
 /// A rule that a case can violate.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum CiRule {
     /// A check has no finding.
     Check(CheckId),
@@ -22,7 +24,8 @@ pub enum CiRule {
 }
 
 /// The severity of a violation.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum Severity {
     Error,
     Warning,
@@ -47,14 +50,10 @@ impl CiRule {
 
     /// Returns the rule's stable ID.
     pub fn id(self) -> &'static str {
-        match self {
-            CiRule::Check(check) => check.name(),
-            CiRule::Regression => "regression",
-            CiRule::Drift => "drift",
-            CiRule::Expectation => "expectation",
-            CiRule::Inconclusive => "inconclusive",
-            CiRule::File => "file",
-            CiRule::Command => "command",
+        if let CiRule::Check(check) = self {
+            check.name()
+        } else {
+            self.into()
         }
     }
 

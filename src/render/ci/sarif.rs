@@ -1,6 +1,6 @@
 //! The subset of SARIF 2.1.0 that Rebound writes: results with their rules and locations.
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::utf8_percent_encode;
 use rebound_batch::baseline::FindingStatus;
 use rebound_sim::scenario::escape;
 use serde::Serialize;
@@ -10,19 +10,11 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::explanation::Explanation;
 use super::location::SourceLocation;
 use super::report::{CaseStatus, CiCase, CiReport};
-use super::rule::{CiRule, Severity};
-use crate::render::text::format::instant;
+use super::rule::CiRule;
+use crate::render::text::format::{URI_ESCAPED, instant};
 
 const SCHEMA: &str =
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
-
-/// The characters that are percent-encoded in a URI.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'-')
-    .remove(b'.')
-    .remove(b'_')
-    .remove(b'~')
-    .remove(b'/');
 
 /// The root object of a SARIF file.
 #[derive(Serialize)]
@@ -162,7 +154,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
 /// Encodes `text` as a `data:` URI (RFC 2397). Rebound has no website, and consumers of the log
 /// rely on `helpUri` and `informationUri` being present.
 fn data_uri(text: &str) -> String {
-    let encoded = utf8_percent_encode(text, ESCAPED);
+    let encoded = utf8_percent_encode(text, URI_ESCAPED);
     format!("data:text/plain;charset=utf-8,{encoded}")
 }
 
@@ -178,7 +170,7 @@ fn descriptor(rule: CiRule) -> RuleDescriptor {
         },
         help_uri: data_uri(rule.summary()),
         default_configuration: RuleConfiguration {
-            level: level(rule.level()),
+            level: rule.level().into(),
         },
     }
 }
@@ -211,7 +203,7 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
     SarifResult {
         rule_id: rule.id(),
         rule_index: rules.iter().position(|r| *r == rule).unwrap_or_default(),
-        level: level(rule.level()),
+        level: rule.level().into(),
         message: text(message),
         locations: [location(&case.place)],
         code_flows: case.explanation.as_ref().and_then(code_flow),
@@ -231,13 +223,6 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
 
 fn text(text: String) -> SarifMessage {
     SarifMessage { text }
-}
-
-const fn level(level: Severity) -> &'static str {
-    match level {
-        Severity::Error => "error",
-        Severity::Warning => "warning",
-    }
 }
 
 /// Identifies a result across runs, regardless of its line number and seed.
@@ -272,7 +257,7 @@ fn location(place: &SourceLocation) -> Value {
 
 /// Returns a URI relative to `%SRCROOT%`, or a `file:` URI outside the repository.
 fn artifact(file: &str) -> Value {
-    let path = utf8_percent_encode(file, ESCAPED).to_string();
+    let path = utf8_percent_encode(file, URI_ESCAPED).to_string();
     if std::path::Path::new(file).is_absolute() {
         json!({ "uri": format!("file:///{}", path.trim_start_matches('/')) })
     } else {

@@ -1,5 +1,7 @@
 //! The Markdown summary for a CI job's page.
 
+use strum::VariantArray;
+
 use super::markdown::{code_block, escape, table};
 use super::report::{CaseStatus, CaseSubject, CiCase, CiReport};
 use crate::render::text::format::{count, grouped};
@@ -39,16 +41,10 @@ fn problems(ci_report: &CiReport) -> String {
 /// Renders one item of the numbered list.
 fn problem(case: &CiCase) -> String {
     let seeds = case.seeds.as_deref().unwrap_or_default();
-    let what = match (case.subject, seeds) {
-        (CaseSubject::Regression(_), _) | (_, "") => case.name(),
-        (
-            CaseSubject::Expectation
-            | CaseSubject::Check(_)
-            | CaseSubject::Verdict
-            | CaseSubject::File
-            | CaseSubject::Command,
-            seeds,
-        ) => format!("{}, {seeds}", case.name()),
+    let what = if seeds.is_empty() || matches!(case.subject, CaseSubject::Regression(_)) {
+        case.name()
+    } else {
+        format!("{}, {seeds}", case.name())
     };
     let place = case.place.file_and_line();
     let status = case.status.name();
@@ -81,34 +77,21 @@ fn problem(case: &CiCase) -> String {
 
 /// Returns a collapsed table that counts each scenario's cases by status.
 fn totals(ci_report: &CiReport) -> String {
-    let mut scenarios: Vec<(&str, [u64; 6])> = Vec::new();
-    for case in &ci_report.cases {
-        let place = scenarios
-            .iter()
-            .position(|(name, _)| *name == case.scenario);
-        let place = place.unwrap_or_else(|| {
-            scenarios.push((&case.scenario, [0; 6]));
-            scenarios.len() - 1
-        });
-        scenarios[place].1[column(case.status)] += 1;
-    }
+    let scenarios = ci_report.by_scenario();
     if scenarios.is_empty() {
         return String::new();
     }
     // The last column appears only if it has something to count.
-    let all_judged = ci_report
-        .cases
-        .iter()
-        .all(|case| case.status != CaseStatus::NotJudged);
-    let columns = STATUSES.len() - usize::from(all_judged);
-    let rows: Vec<_> = scenarios
-        .iter()
-        .map(|(name, counts)| {
-            let counts = counts[..columns].iter().map(|n| grouped(*n));
-            [escape(name)].into_iter().chain(counts).collect()
-        })
-        .collect();
-    let names = STATUSES.map(CaseStatus::name).into_iter().take(columns);
+    let has = |status| ci_report.cases.iter().any(|case| case.status == status);
+    let mut statuses = CaseStatus::VARIANTS.to_vec();
+    statuses.retain(|status| *status != CaseStatus::NotJudged || has(*status));
+    let row = |(name, cases): &(&str, Vec<&CiCase>)| {
+        let with = |status| cases.iter().filter(|case| case.status == status).count();
+        let counts = statuses.iter().map(|status| grouped(with(*status) as u64));
+        [escape(name)].into_iter().chain(counts).collect()
+    };
+    let rows: Vec<Vec<String>> = scenarios.iter().map(row).collect();
+    let names = statuses.iter().map(|status| status.name());
     let head: Vec<_> = ["scenario"].into_iter().chain(names).collect();
     format!(
         "\n<details><summary>{} of {}</summary>\n\n{}\n</details>\n",
@@ -116,28 +99,6 @@ fn totals(ci_report: &CiReport) -> String {
         count(scenarios.len() as u64, "scenario"),
         table(&head, &rows)
     )
-}
-
-/// The columns of the totals.
-const STATUSES: [CaseStatus; 6] = [
-    CaseStatus::Passed,
-    CaseStatus::Drifted,
-    CaseStatus::Failed,
-    CaseStatus::Inconclusive,
-    CaseStatus::Broken,
-    CaseStatus::NotJudged,
-];
-
-/// Returns the index of `status` in [`STATUSES`].
-const fn column(status: CaseStatus) -> usize {
-    match status {
-        CaseStatus::Passed => 0,
-        CaseStatus::Drifted => 1,
-        CaseStatus::Failed => 2,
-        CaseStatus::Inconclusive => 3,
-        CaseStatus::Broken => 4,
-        CaseStatus::NotJudged => 5,
-    }
 }
 
 /// Cuts `text` at a line boundary if it exceeds [`MAX_BYTES`].

@@ -1,5 +1,8 @@
 //! Wrapping and centring of labels, shared by the text and SVG renderers.
 
+use rebound_engine::Duration;
+use rebound_view::diagram::{Arrow, ArrowOutcome};
+
 /// Wraps `text` to `width` columns, breaking longer words. Returns at least one line.
 pub fn wrap_label(text: &str, width: usize) -> Vec<String> {
     let options =
@@ -16,6 +19,19 @@ pub fn wrap_label(text: &str, width: usize) -> Vec<String> {
 pub fn centre(middle: usize, length: usize, from: usize, to: usize) -> usize {
     let begin = middle.saturating_sub(length / 2);
     begin.min(to.saturating_sub(length)).max(from)
+}
+
+/// Returns the label of an arrow that takes one row. It says if the message was slow, is lost or
+/// is still in flight.
+pub fn arrow_label(arrow: &Arrow) -> String {
+    const SLOW: Duration = Duration::millis(100);
+    let label = &arrow.label;
+    match arrow.fate {
+        ArrowOutcome::Arrived(at) if at.since(arrow.sent) < SLOW => label.clone(),
+        ArrowOutcome::Arrived(at) => format!("{label} after {}", at.since(arrow.sent)),
+        ArrowOutcome::Lost => format!("{label} lost"),
+        ArrowOutcome::UnderWay => format!("{label} …"),
+    }
 }
 
 #[cfg(test)]

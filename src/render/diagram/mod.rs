@@ -13,11 +13,11 @@ use rebound_sim::valkey::{GateVerdict, ServerEvent};
 use rebound_view::StoryFilter;
 use rebound_view::diagram::{Diagram, DiagramBuilder};
 
-use crate::exit::Failure;
+use crate::exit::{Failure, check_identical};
 use crate::output::Output;
 use crate::output::OutputFormat;
 use crate::render::text::format::count;
-use rebound_batch::verify::{RunSpec, mismatch};
+use rebound_batch::verify::RunSpec;
 
 /// Options for rendering a diagram.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -47,10 +47,7 @@ pub fn print(
 ) -> Result<(), Failure> {
     let mut builder = DiagramBuilder::new(&case.plan, case.behaviour, filter);
     let again = out.with_spinner(&case.title(), || case.run(&mut builder))?;
-    if again != *first {
-        let (first, again) = (&first.trace_hash, &again.trace_hash);
-        return Err(Failure::nondeterminism(mismatch(case.seed, first, again)));
-    }
+    check_identical(case.seed, first, &again)?;
     let limit = options
         .limit
         .map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));

@@ -1,10 +1,10 @@
 //! Renderer of diagrams as self-contained SVG, which follows the reader's light or dark theme.
 
 use rebound_view::diagram::{
-    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, Fold, HostStatus, Note, NoteStyle, RowContent,
+    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, Fold, HostStatus, Note, RowContent,
 };
 
-use super::layout::wrap_label;
+use super::layout::{arrow_label, wrap_label};
 use super::omitted_rows_note;
 use crate::render::html::{Markup, markup};
 use crate::render::text::format::count;
@@ -299,31 +299,18 @@ impl SvgLayout {
         let (from, to) = (self.at[arrow.from], self.at[arrow.to]);
         let y = top + LINE_HEIGHT + 2.0;
         let text = format!("{} {}", arrow.sent, arrow.detail);
-        svg.group(&text, |svg| match arrow.fate {
-            ArrowOutcome::Arrived(at) => {
+        svg.group(&text, |svg| {
+            if let ArrowOutcome::Arrived(_) = arrow.fate {
                 self.shaft(arrow, (from, y), (to, y + SLANT), true, svg);
-                let took = at.since(arrow.sent);
-                let slow = took >= rebound_engine::Duration::millis(100);
-                let label = if slow {
-                    format!("{} after {took}", arrow.label)
-                } else {
-                    arrow.label.clone()
-                };
-                self.label(arrow, &label, y - 3.0, svg);
+            } else {
+                let (end, y2) = (from + (to - from) * 0.7, y + SLANT * 0.7);
+                self.shaft(arrow, (from, y), (end, y2), false, svg);
+                if arrow.fate == ArrowOutcome::Lost {
+                    svg.line("lost", (end - 5.0, y2 - 5.0), (end + 5.0, y2 + 5.0));
+                    svg.line("lost", (end - 5.0, y2 + 5.0), (end + 5.0, y2 - 5.0));
+                }
             }
-            ArrowOutcome::Lost => {
-                let end = from + (to - from) * 0.7;
-                self.shaft(arrow, (from, y), (end, y + SLANT * 0.7), false, svg);
-                let y2 = y + SLANT * 0.7;
-                svg.line("lost", (end - 5.0, y2 - 5.0), (end + 5.0, y2 + 5.0));
-                svg.line("lost", (end - 5.0, y2 + 5.0), (end + 5.0, y2 - 5.0));
-                self.label(arrow, &format!("{} lost", arrow.label), y - 3.0, svg);
-            }
-            ArrowOutcome::UnderWay => {
-                let end = from + (to - from) * 0.7;
-                self.shaft(arrow, (from, y), (end, y + SLANT * 0.7), false, svg);
-                self.label(arrow, &format!("{} …", arrow.label), y - 3.0, svg);
-            }
+            self.label(arrow, &arrow_label(arrow), y - 3.0, svg);
         });
     }
 
@@ -398,7 +385,7 @@ impl SvgLayout {
     fn note(&self, note: &Note, top: f64, svg: &mut SvgWriter) {
         let (lines, to_the_right) = self.note_lines(note);
         let at = note.column.map_or(GUTTER - 12.0, |column| self.at[column]);
-        let class = note_class(note.look);
+        let class: &str = note.look.into();
         svg.group(&note.detail, |svg| {
             for (place, line) in lines.iter().enumerate() {
                 let y = top + LINE_HEIGHT * (place + 1) as f64 - 4.0;
@@ -467,40 +454,17 @@ fn text_width(text: &str) -> f64 {
 }
 
 fn class(look: ArrowStyle) -> &'static str {
-    match look {
-        ArrowStyle::Request => "request",
-        ArrowStyle::Reply => "reply",
-        ArrowStyle::Error => "error",
-        ArrowStyle::Redirect => "redirect",
-        ArrowStyle::Bounce => "bounce",
-        ArrowStyle::Handshake => "handshake",
-        ArrowStyle::Connect => "connect",
-    }
-}
-
-fn note_class(look: NoteStyle) -> &'static str {
-    match look {
-        NoteStyle::State => "state",
-        NoteStyle::Operator => "operator",
-        NoteStyle::Fault => "fault",
-        NoteStyle::Healed => "healed",
-        NoteStyle::Held => "held",
-        NoteStyle::Good => "good",
-        NoteStyle::Bad => "bad",
-        NoteStyle::Finding => "finding",
-    }
+    look.into()
 }
 
 /// Summarizes the diagram in one sentence, for screen readers.
 fn description(diagram: &Diagram) -> String {
     let names = diagram.columns.iter().map(|column| column.name.as_str());
-    let bounces = diagram.rows.iter().filter(|row| match &row.what {
-        RowContent::Arrow(arrow) => diagram.arrows[*arrow].look == ArrowStyle::Bounce,
-        RowContent::Departs(_)
-        | RowContent::Arrives(_)
-        | RowContent::Note(_)
-        | RowContent::Fold(_) => false,
-    });
+    let is_bounce = |arrow: usize| diagram.arrows[arrow].look == ArrowStyle::Bounce;
+    let bounces = diagram
+        .rows
+        .iter()
+        .filter(|row| matches!(row.what, RowContent::Arrow(arrow) if is_bounce(arrow)));
     format!(
         "Sequence diagram of {}: {}, {} of them bounces.",
         names.collect::<Vec<_>>().join(", "),

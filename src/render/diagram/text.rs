@@ -5,7 +5,7 @@ use rebound_view::diagram::{
     RowContent,
 };
 
-use super::layout::{centre, wrap_label};
+use super::layout::{arrow_label, centre, wrap_label};
 use super::{DiagramOptions, omitted_rows_note};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
@@ -272,22 +272,12 @@ impl TextLayout {
             RowContent::Fold(fold) => self.fold(fold, &blank),
             RowContent::Arrow(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
-                let label = match arrow.fate {
-                    ArrowOutcome::Arrived(at)
-                        if at.since(arrow.sent) >= rebound_engine::Duration::millis(100) =>
-                    {
-                        format!("{} after {}", arrow.label, at.since(arrow.sent))
-                    }
-                    ArrowOutcome::Arrived(_) => arrow.label.clone(),
-                    ArrowOutcome::Lost => format!("{} lost", arrow.label),
-                    ArrowOutcome::UnderWay => format!("{} …", arrow.label),
-                };
                 let part = match arrow.fate {
                     ArrowOutcome::Arrived(_) => ArrowPart::Whole,
                     ArrowOutcome::Lost => ArrowPart::Broken,
                     ArrowOutcome::UnderWay => ArrowPart::Beginning,
                 };
-                self.arrow(arrow, &label, part, &blank)
+                self.arrow(arrow, &arrow_label(arrow), part, &blank)
             }
             RowContent::Departs(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
@@ -393,8 +383,7 @@ impl TextLayout {
         // The drawn part of the shaft, in cells from the sender.
         let (begin, end) = match part {
             ArrowPart::Whole => (0, span),
-            ArrowPart::Broken => (0, span - third),
-            ArrowPart::Beginning => (0, span - third),
+            ArrowPart::Broken | ArrowPart::Beginning => (0, span - third),
             ArrowPart::End => (third, span),
         };
         let place = |step: usize| {
@@ -480,42 +469,24 @@ fn note_style(look: NoteStyle) -> Style {
 /// Renders a legend of the glyphs that the diagram uses.
 fn legend(diagram: &Diagram, layout: &TextLayout, out: &Output) -> String {
     let glyphs = &layout.glyphs;
-    let has_status = |wanted: HostStatus| {
+    let mut entries = Vec::new();
+    for (status, glyph) in [
+        (HostStatus::Primary, glyphs.primary),
+        (HostStatus::Replica, glyphs.lifeline),
+        (HostStatus::Stopped, glyphs.stopped),
+    ] {
         let mut lives = diagram.columns.iter().flat_map(|column| &column.lives);
-        lives.any(|(_, life)| *life == wanted)
-    };
-    let has_style = |wanted: ArrowStyle| diagram.arrows.iter().any(|arrow| arrow.look == wanted);
-    let lost = diagram
-        .arrows
-        .iter()
-        .any(|arrow| arrow.fate == ArrowOutcome::Lost);
-    let entries = [
-        (
-            has_status(HostStatus::Primary),
-            glyphs.primary.to_string(),
-            "primary",
-        ),
-        (
-            has_status(HostStatus::Replica),
-            glyphs.lifeline.to_string(),
-            "replica",
-        ),
-        (
-            has_status(HostStatus::Stopped),
-            glyphs.stopped.to_string(),
-            "stopped",
-        ),
-        (
-            has_style(ArrowStyle::Bounce),
-            glyphs.bounce.to_string().repeat(2),
-            "bounce",
-        ),
-        (lost, glyphs.lost.to_string(), "lost"),
-    ];
-    let entries = entries.into_iter().filter(|(used, ..)| *used);
-    let entries: Vec<_> = entries
-        .map(|(_, glyph, word)| format!("{glyph} {word}"))
-        .collect();
+        if lives.any(|(_, life)| *life == status) {
+            entries.extend(status.name().map(|name| format!("{glyph} {name}")));
+        }
+    }
+    let arrows = || diagram.arrows.iter();
+    if arrows().any(|arrow| arrow.look == ArrowStyle::Bounce) {
+        entries.push(format!("{0}{0} bounce", glyphs.bounce));
+    }
+    if arrows().any(|arrow| arrow.fate == ArrowOutcome::Lost) {
+        entries.push(format!("{} lost", glyphs.lost));
+    }
     let mut text = String::new();
     for line in wrap_label(&entries.join("   "), layout.width) {
         text.push('\n');

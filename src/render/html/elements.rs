@@ -45,3 +45,8 @@ pub fn command(line: &str) -> Markup {
         line
     )
 }
+
+/// Renders a section with a heading.
+pub fn section(title: &str, body: &Markup) -> Markup {
+    markup!("<section>\n<h2>{}</h2>\n{}</section>\n", title, body)
+}

@@ -98,6 +98,13 @@ impl<T: ToMarkup + ?Sized> ToMarkup for &T {
     }
 }
 
+/// `None` is written as nothing.
+impl<T: ToMarkup> ToMarkup for Option<T> {
+    fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.as_ref().map_or(Ok(()), |part| part.write_escaped(f))
+    }
+}
+
 impl ToMarkup for Markup {
     fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)

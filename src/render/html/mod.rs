@@ -11,7 +11,7 @@ mod svg;
 mod table;
 
 pub use anchors::anchor;
-pub use elements::{answer, caveats, command, facts, heading};
+pub use elements::{answer, caveats, command, facts, heading, section};
 pub(crate) use markup::markup;
 pub use markup::{Escaped, Markup};
 pub use page::{Page, with_notice};

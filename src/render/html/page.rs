@@ -29,7 +29,7 @@ impl Page<'_> {
         let fixed = |parts: &[&'static str]| -> Markup {
             parts.iter().map(|part| Markup::fixed(part)).collect()
         };
-        let data = self.data.as_deref().map_or(Markup::default(), |data| {
+        let data = self.data.as_deref().map(|data| {
             markup!(
                 "<script type=\"application/json\" id=\"data\">{}</script>\n",
                 Markup::data(data)

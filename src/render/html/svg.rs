@@ -1,5 +1,7 @@
 //! A builder for inline SVG. Colours come from the page's CSS, by class.
 
+use strum::IntoStaticStr;
+
 use super::{Markup, markup};
 
 /// An SVG image under construction. One unit is about one pixel.
@@ -10,7 +12,8 @@ pub struct Svg {
 }
 
 /// The SVG `text-anchor`: the part of a text that lies at its position.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum TextAnchor {
     Start,
     Middle,
@@ -91,11 +94,7 @@ impl Svg {
 
     /// Adds a text.
     pub fn text(&mut self, class: &str, at: (f64, f64), anchor: TextAnchor, text: &str) {
-        let anchor = match anchor {
-            TextAnchor::Start => "start",
-            TextAnchor::Middle => "middle",
-            TextAnchor::End => "end",
-        };
+        let anchor: &str = anchor.into();
         self.marks.push(markup!(
             "<text class=\"{}\" x=\"{}\" y=\"{}\" text-anchor=\"{}\">{}</text>",
             class,
@@ -119,11 +118,8 @@ impl Svg {
     }
 }
 
-fn title(tooltip: &str) -> Markup {
-    if tooltip.is_empty() {
-        return Markup::default();
-    }
-    markup!("<title>{}</title>", tooltip)
+fn title(tooltip: &str) -> Option<Markup> {
+    (!tooltip.is_empty()).then(|| markup!("<title>{}</title>", tooltip))
 }
 
 /// Formats a coordinate with at most one decimal.

@@ -1,6 +1,7 @@
 //! HTML tables, which scroll horizontally and can be sorted if scripts are enabled.
 
 use super::{Markup, markup};
+use crate::render::text::format::grouped;
 
 /// A table under construction.
 pub struct Table {
@@ -50,6 +51,11 @@ impl Cell {
             key: Some(key),
             ..Cell::text(shown)
         }
+    }
+
+    /// Creates a cell for a count, with grouped digits.
+    pub fn count(n: u64) -> Cell {
+        Cell::number(&grouped(n), n as f64)
     }
 
     /// Adds a bar that fills `share` of the cell's width, from 0 to 1.
@@ -109,7 +115,7 @@ impl Table {
 
     /// Renders the table inside a scrollable region.
     pub fn render(&self) -> Markup {
-        let own = self.class.map_or(Markup::default(), class);
+        let own = self.class.map(class);
         // A region that scrolls must be reachable by keyboard, and then needs a name.
         let mut html = markup!(
             "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"{0}\">\n<table{1}>\
@@ -128,10 +134,7 @@ impl Table {
         }
         html.push(markup!("</tr></thead>\n<tbody>\n"));
         for row in &self.rows {
-            let row_class = row
-                .note
-                .as_ref()
-                .map_or(Markup::default(), |_| class("told"));
+            let row_class = row.note.as_ref().map(|_| class("told"));
             html.push(markup!("<tr{}>", row_class));
             for (index, cell) in row.cells.iter().enumerate() {
                 let kind = self
@@ -170,10 +173,8 @@ impl ColumnKind {
 
 impl Cell {
     fn render(&self, head: bool, kind: ColumnKind) -> Markup {
-        let key = self
-            .key
-            .map_or(Markup::default(), |key| markup!(" data-key=\"{}\"", key));
-        let bar = self.bar.map_or(Markup::default(), |tenths| {
+        let key = self.key.map(|key| markup!(" data-key=\"{}\"", key));
+        let bar = self.bar.map(|tenths| {
             markup!(
                 "<span class=\"bar\" style=\"width:{}.{}%\" aria-hidden=\"true\"></span>",
                 tenths / 10,

@@ -1,5 +1,7 @@
 //! The style sheets and scripts that all report pages share.
 
+use crate::render::html::{Markup, Page};
+
 /// The style sheets, in addition to the base one.
 pub const STYLES: &[&str] = &[
     include_str!("assets/pages.css"),
@@ -13,3 +15,15 @@ pub const SCRIPTS: &[&str] = &[
     include_str!("assets/filter.js"),
     include_str!("assets/heat.js"),
 ];
+
+/// Renders a page with the shared styles and scripts. `data` is JSON for the scripts.
+pub fn page(title: &str, body: impl IntoIterator<Item = Markup>, data: Option<String>) -> String {
+    let page = Page {
+        title,
+        body: body.into_iter().collect(),
+        data,
+        styles: STYLES,
+        scripts: SCRIPTS,
+    };
+    page.render()
+}

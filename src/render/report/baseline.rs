@@ -2,7 +2,7 @@
 
 use rebound_batch::baseline::TrackedFinding;
 
-use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::html::{self, Cell, Markup, Table};
 use crate::render::text::baseline;
 
 /// Renders the section, which is empty if there is no earlier report.
@@ -21,8 +21,5 @@ pub fn section(followed: &[TrackedFinding]) -> Markup {
             Cell::text(&baseline::frequency(finding)),
         ]);
     }
-    markup!(
-        "<section>\n<h2>Since the last report</h2>\n{}</section>\n",
-        table.render()
-    )
+    html::section("Since the last report", &table.render())
 }

@@ -4,7 +4,7 @@ use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verd
 
 use super::assets;
 use crate::render::html::chart::{BarSegment, share_bar};
-use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
+use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{count, grouped};
 
 pub fn page(report: &CheckReport) -> String {
@@ -34,14 +34,7 @@ pub fn page(report: &CheckReport) -> String {
         filter(report),
         items(report),
     ];
-    Page {
-        title: "Check",
-        body: body.into_iter().collect(),
-        data: None,
-        styles: assets::STYLES,
-        scripts: assets::SCRIPTS,
-    }
-    .render()
+    assets::page("Check", body, None)
 }
 
 /// Returns the overall result as a verdict, which selects the colour, and as text.
@@ -178,12 +171,7 @@ fn render_item((number, item): Numbered<'_>) -> Markup {
         CheckKind::Regression => "regression, seed",
         CheckKind::Expectation => "seeds",
     };
-    let found = match item.outcome {
-        CheckOutcome::Passed => None,
-        CheckOutcome::Drifted | CheckOutcome::Failed | CheckOutcome::NotJudged => {
-            Some(markup!("{}", item.found))
-        }
-    };
+    let found = (item.outcome != CheckOutcome::Passed).then(|| markup!("{}", item.found));
     let facts = [
         ("found", found),
         ("expected", Some(markup!("{}", item.expected))),

@@ -2,6 +2,8 @@
 
 use rebound_sim::scenario::{shell_path, shell_word};
 
+use crate::render::text::format::{behaviour_options, scenario_file};
+
 /// Returns the `rebound replay` command.
 pub fn replay(path: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
     for_seed("replay", (path, scenario), seed, behaviour)
@@ -14,15 +16,10 @@ pub fn for_seed(
     seed: &str,
     behaviour: &str,
 ) -> String {
-    let file = if path.is_empty() {
-        format!("{scenario}.json")
-    } else {
-        path.to_owned()
-    };
     format!(
         "rebound {command} {} --seed {} {}",
-        shell_path(&file),
+        shell_path(&scenario_file(path, scenario)),
         shell_word(seed),
-        crate::render::text::format::behaviour_options(behaviour)
+        behaviour_options(behaviour)
     )
 }

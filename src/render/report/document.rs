@@ -2,6 +2,7 @@
 
 use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{CheckReport, MODEL, RunReport, SweepReport};
+use strum::IntoStaticStr;
 
 use super::run::{RunPageData, SideBySide};
 
@@ -18,13 +19,10 @@ pub enum Document {
 impl Document {
     /// Returns the reason why a run has no diagram, if it has none.
     pub fn no_diagram_reason(&self) -> Option<&str> {
-        match self {
-            Document::Run(run) => run.details.as_ref().err().map(String::as_str),
-            Document::SideBySide(_)
-            | Document::Sweep(_)
-            | Document::Compare(_)
-            | Document::Check(_) => None,
-        }
+        let Document::Run(run) = self else {
+            return None;
+        };
+        run.details.as_ref().err().map(String::as_str)
     }
 
     /// Returns the model version that produced it.
@@ -49,7 +47,8 @@ impl Document {
 }
 
 /// The command that produced a [`Document`].
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum DocumentKind {
     Run,
     Sweep,
@@ -66,13 +65,8 @@ impl DocumentKind {
     ];
 
     /// Returns the name of the subcommand.
-    pub const fn name(self) -> &'static str {
-        match self {
-            DocumentKind::Run => "run",
-            DocumentKind::Sweep => "sweep",
-            DocumentKind::Compare => "compare",
-            DocumentKind::Check => "check",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the `schema` field of this kind of JSON result.

@@ -4,7 +4,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::assets;
 use super::metadata::PageMetadata;
-use crate::render::html::{self, Cell, Page, Table, markup};
+use crate::render::html::{self, Cell, Table, markup};
 use crate::render::text::format::count;
 
 /// A row with more behaviours than this shows only their number.
@@ -33,18 +33,8 @@ pub fn page(pages: &[IndexEntry]) -> String {
     for page in pages {
         table.row(row(page));
     }
-    let page = Page {
-        title: "Reports",
-        body: [
-            html::heading("Reports", &markup!("{} in this folder.", number)),
-            table.render(),
-        ]
-        .into_iter()
-        .collect(),
-        data: None,
-        styles: assets::STYLES,
-        scripts: assets::SCRIPTS,
-    };
+    let heading = html::heading("Reports", &markup!("{} in this folder.", number));
+    let page = assets::page("Reports", [heading, table.render()], None);
     let metadata = PageMetadata {
         kind: KIND.to_owned(),
         verdict: None,
@@ -52,7 +42,7 @@ pub fn page(pages: &[IndexEntry]) -> String {
         seeds: String::new(),
         behaviours: Vec::new(),
     };
-    metadata.insert_into(&page.render())
+    metadata.insert_into(&page)
 }
 
 fn row(page: &IndexEntry) -> Vec<Cell> {

@@ -3,32 +3,23 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     Bounces, ChainHop, CheckId, CheckTotals, ClientCounts, CommandCounts, Finding, Hops, MODEL,
-    Resyncs, RunReport, SweepReport, Verdict, WriteCounts,
+    Resyncs, RunReport, SeedList, SweepReport, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
+use rebound_view::ClientState;
 use textwrap::core::display_width;
 
 use super::table::TextAlign::Left;
 use crate::output::{Output, Style};
 use crate::render::text::width;
 
-/// Formats `1234567` as `1,234,567`.
-pub fn grouped(n: u64) -> String {
-    let digits = n.to_string();
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
+pub use rebound_view::{count, grouped};
 
 /// Wraps `text` into indented lines that fit the terminal.
 pub fn wrap(text: &str, indent: &str) -> String {
@@ -83,11 +74,6 @@ pub fn short_span(nanos: u64) -> String {
     Duration((nanos.saturating_add(step / 2)) / step * step).to_string()
 }
 
-/// Formats a number with a regular noun, such as `1 client` or `2 clients`.
-pub fn count(n: u64, one: &str) -> String {
-    format!("{} {one}{}", grouped(n), if n == 1 { "" } else { "s" })
-}
-
 /// Returns the verdict's name in its colour.
 pub fn verdict(out: &Output, verdict: Verdict) -> String {
     let style = match verdict {
@@ -119,38 +105,9 @@ pub fn labelled(label: &str, column: usize, value: &str) -> String {
 
 /// Returns the rows of a run's or a sweep's figures. Rows of zeros need `all`.
 pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
-    let rows = [
-        (
-            "clients",
-            figures.clients.flagged,
-            bounced_clients(figures.clients),
-        ),
-        (
-            "commands",
-            figures.commands.issued,
-            commands(figures.commands),
-        ),
-        (
-            "writes",
-            figures.writes.lost + figures.writes.duplicated,
-            writes(figures.writes),
-        ),
-        (
-            "redirects",
-            figures.hops.total,
-            redirects(figures.hops, figures.bounces),
-        ),
-        (
-            "errors",
-            figures.errors.len() as u64,
-            counts(figures.errors),
-        ),
-        (
-            "resyncs",
-            figures.resyncs.values().map(Resyncs::full).sum(),
-            resyncs(figures.resyncs),
-        ),
-    ];
+    let mut rows = figures.rows().to_vec();
+    let full = figures.resyncs.values().map(Resyncs::full).sum();
+    rows.push(("resyncs", full, resyncs(figures.resyncs)));
     let mut text = String::new();
     for (label, amount, value) in rows {
         if all || amount > 0 {
@@ -165,12 +122,12 @@ pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
 
 /// The figures that a run and a sweep have in common.
 pub struct Figures<'a> {
-    clients: &'a ClientCounts,
-    commands: &'a CommandCounts,
-    writes: &'a WriteCounts,
-    hops: &'a Hops,
+    pub(super) clients: &'a ClientCounts,
+    pub(super) commands: &'a CommandCounts,
+    pub(super) writes: &'a WriteCounts,
+    pub(super) hops: &'a Hops,
     bounces: &'a Bounces,
-    errors: &'a BTreeMap<String, u64>,
+    pub(super) errors: &'a BTreeMap<String, u64>,
     resyncs: &'a BTreeMap<String, Resyncs>,
 }
 
@@ -201,12 +158,20 @@ impl<'a> Figures<'a> {
 
     /// Returns the labelled figures of a CI summary.
     pub fn named(&self) -> Vec<(&'static str, String)> {
-        vec![
-            ("clients", bounced_clients(self.clients)),
-            ("commands", commands(self.commands)),
-            ("writes", writes(self.writes)),
-            ("redirects", redirects(self.hops, self.bounces)),
-            ("errors", counts(self.errors)),
+        self.rows().map(|(label, _, value)| (label, value)).to_vec()
+    }
+
+    /// Returns the label, amount and text of each figure. Brief output omits an amount of zero.
+    fn rows(&self) -> [(&'static str, u64, String); 5] {
+        let wrong_writes = self.writes.lost + self.writes.duplicated;
+        let hops = redirects(self.hops, self.bounces);
+        let clients = bounced_clients(self.clients);
+        [
+            ("clients", self.clients.flagged, clients),
+            ("commands", self.commands.issued, commands(self.commands)),
+            ("writes", wrong_writes, writes(self.writes)),
+            ("redirects", self.hops.total, hops),
+            ("errors", self.errors.len() as u64, counts(self.errors)),
         ]
     }
 }
@@ -237,7 +202,7 @@ pub fn histogram(hops: &Hops) -> String {
     let bar = |n: u64| match n {
         0 => ' ',
         n => {
-            let scale = f64::from(u32::try_from(BARS.len() - 1).unwrap_or(0));
+            let scale = (BARS.len() - 1) as f64;
             let share = ((n + 1) as f64).ln() / ((most + 1) as f64).ln();
             BARS[(share * scale).round() as usize]
         }
@@ -510,6 +475,56 @@ pub fn server_options(behaviour: &Behaviour) -> String {
         .binaries()
         .map_or_else(String::new, |_| format!(" {}", behaviour.options()))
 }
+
+/// Formats the name of a behaviour or a preset in bold, followed by its aliases.
+pub fn name_with_aliases(out: &Output, name: &str, aliases: &[&str]) -> String {
+    let name = out.paint(Style::Bold, name);
+    match aliases {
+        [] => name,
+        _ => format!("{name} (also {})", aliases.join(", ")),
+    }
+}
+
+/// Formats an indented paragraph in the faint style.
+pub fn faint(out: &Output, text: &str) -> String {
+    out.paint(Style::Faint, wrap(text, "  ").trim_end()) + "\n"
+}
+
+/// Formats the numbers of a client's commands and redirects.
+pub fn client_totals(client: &ClientState) -> String {
+    format!(
+        "{} served, {} failed, {}, {}",
+        grouped(client.served),
+        grouped(client.failed),
+        count(client.hops, "redirect"),
+        count(client.bounces, "bounce")
+    )
+}
+
+/// Formats the listed seeds and the number of the others, such as `1, 4 and 20 more`.
+pub fn seed_list(seeds: &SeedList) -> String {
+    let first = seeds.first.join(", ");
+    match seeds.count.saturating_sub(seeds.first.len() as u64) {
+        0 => first,
+        more => format!("{first} and {} more", grouped(more)),
+    }
+}
+
+/// Returns the scenario path that a report records, or `NAME.json` if it records none.
+pub fn scenario_file(path: &str, name: &str) -> String {
+    match path {
+        "" => format!("{name}.json"),
+        path => path.to_owned(),
+    }
+}
+
+/// The characters that are percent-encoded in a URI.
+pub const URI_ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'/');
 
 #[cfg(test)]
 mod tests {

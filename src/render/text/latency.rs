@@ -42,13 +42,8 @@ pub fn outages(groups: &[GroupReport]) -> String {
         let kinds = [("writes", &group.writes), ("reads", &group.reads)];
         let kinds = kinds.iter().filter(|(_, it)| it.clients_with_outage > 0);
         let outages = kinds.map(|(kind, service)| {
-            let (longest, clients) = (service.longest_outage_ns, service.clients_with_outage);
-            format!(
-                "{kind} {} ({} of {})",
-                short_span(longest),
-                grouped(clients),
-                count(group.clients, "client")
-            )
+            let longest = short_span(service.longest_outage_ns);
+            format!("{kind} {longest} {}", clients_with_outage(group, service))
         });
         let outages: Vec<String> = outages.collect();
         if !outages.is_empty() {
@@ -66,13 +61,9 @@ fn row(group: &GroupReport, kind: &str, service: &ServiceReport) -> [String; 8] 
     let latency = &service.latency;
     let (outage, of) = match service.clients_with_outage {
         0 => ("none".to_owned(), String::new()),
-        clients => (
+        _ => (
             short_span(service.longest_outage_ns),
-            format!(
-                "({} of {})",
-                grouped(clients),
-                count(group.clients, "client")
-            ),
+            clients_with_outage(group, service),
         ),
     };
     let span = |nanos| match latency.count {
@@ -103,4 +94,10 @@ fn errors(groups: &[GroupReport]) -> String {
         text.push_str(&wrapped_row(label, &errors));
     }
     text
+}
+
+/// Formats the number of a group's clients that had an outage, in parentheses.
+fn clients_with_outage(group: &GroupReport, service: &ServiceReport) -> String {
+    let affected = grouped(service.clients_with_outage);
+    format!("({affected} of {})", count(group.clients, "client"))
 }

@@ -302,15 +302,10 @@ impl<'a> App<'a> {
     }
 
     fn ask(&mut self, question: PromptKind) {
-        match question {
-            PromptKind::Delete if self.breakpoints().is_empty() => {
-                self.show_error("no breakpoint is set: press a to add one");
-            }
-            PromptKind::Delete
-            | PromptKind::Breakpoint
-            | PromptKind::Time
-            | PromptKind::Client
-            | PromptKind::Search => self.prompt = Some(Prompt::new(question)),
+        if question == PromptKind::Delete && self.breakpoints().is_empty() {
+            self.show_error("no breakpoint is set: press a to add one");
+        } else {
+            self.prompt = Some(Prompt::new(question));
         }
     }
 

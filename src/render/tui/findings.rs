@@ -44,16 +44,11 @@ pub fn rows(
                 name(finding)
             );
             if here {
-                StyledText::default()
-                    .with(tone, what)
+                StyledText::new(tone, what)
                     .with(Tone::Plain, format!(": {}", finding.why))
                     .wrap(width, 2, palette)
             } else {
-                vec![
-                    StyledText::default()
-                        .with(tone, what)
-                        .truncate(width, palette),
-                ]
+                vec![StyledText::new(tone, what).truncate(width, palette)]
             }
         })
         .collect();
@@ -64,7 +59,7 @@ pub fn rows(
             "  and {} (counted, not kept)",
             count(all - listed, "more finding")
         );
-        let text = StyledText::default().with(Tone::Faint, words);
+        let text = StyledText::new(Tone::Faint, words);
         rows.push(vec![text.truncate(width, palette)]);
     }
     rows
@@ -76,7 +71,7 @@ pub fn truncate_row(row: &mut Vec<Line<'static>>, room: usize, (width, palette):
         let rest: Vec<String> = row.drain(room - 1..).map(|line| line.to_string()).collect();
         let indent = if room > 1 { "  " } else { "" };
         let words: Vec<&str> = rest.iter().map(|line| line.trim()).collect();
-        let text = StyledText::default().with(Tone::Plain, format!("{indent}{}", words.join(" ")));
+        let text = StyledText::new(Tone::Plain, format!("{indent}{}", words.join(" ")));
         row.push(text.truncate(width, palette));
     }
 }

@@ -21,7 +21,7 @@ fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'sta
     let mut lines = Vec::new();
     let notice = app.notice().map(|notice| {
         let tone = if notice.bad { Tone::Bad } else { Tone::Plain };
-        StyledText::default().with(tone, notice.words.clone())
+        StyledText::new(tone, notice.words.clone())
     });
     if let Some(prompt) = app.prompt() {
         let below = notice.unwrap_or_else(|| hint(app, prompt.question()));
@@ -31,8 +31,7 @@ fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'sta
         let room = width.saturating_sub(display_width(words) + 1);
         let hidden = prompt.answer().chars().count().saturating_sub(room);
         let answer: String = prompt.answer().chars().skip(hidden).collect();
-        let text = StyledText::default()
-            .with(Tone::Strong, words)
+        let text = StyledText::new(Tone::Strong, words)
             .with(Tone::Plain, answer)
             .with(Tone::Selected, " ");
         lines.push(text.truncate(width, palette));
@@ -42,11 +41,7 @@ fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'sta
         lines.extend(notice.wrap(width, 2, palette).into_iter().take(MAX_LINES));
     } else if app.breakpoints().is_empty() {
         let keys = "← → step  n finding  b bounce  s story  ? help  q quit";
-        lines.push(
-            StyledText::default()
-                .with(Tone::Faint, keys)
-                .truncate(width, palette),
-        );
+        lines.push(StyledText::new(Tone::Faint, keys).truncate(width, palette));
     } else {
         lines.push(breakpoints(app).truncate(width, palette));
     }
@@ -61,7 +56,7 @@ fn hint(app: &App<'_>, question: PromptKind) -> StyledText {
         PromptKind::Client => "GROUP/NUMBER, or a number counted across all groups".to_owned(),
         PromptKind::Search => "text in a record; Enter alone repeats the last search".to_owned(),
     };
-    StyledText::default().with(Tone::Faint, words)
+    StyledText::new(Tone::Faint, words)
 }
 
 fn breakpoints(app: &App<'_>) -> StyledText {
@@ -70,7 +65,7 @@ fn breakpoints(app: &App<'_>) -> StyledText {
     let each: Vec<_> = each
         .map(|(n, point)| format!("{} {}", n + 1, point.words(names)))
         .collect();
-    StyledText::default().with(Tone::Plain, format!("breakpoints: {}", each.join(", ")))
+    StyledText::new(Tone::Plain, format!("breakpoints: {}", each.join(", ")))
 }
 
 /// Returns the status line: time, record, seed and verdict, plus as many details as fit.
@@ -98,5 +93,5 @@ fn status(app: &App<'_>, width: usize) -> StyledText {
         }
         words.push_str(&more);
     }
-    StyledText::default().with(Tone::Selected, words)
+    StyledText::new(Tone::Selected, words)
 }

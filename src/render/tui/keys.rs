@@ -172,6 +172,66 @@ mod tests {
         assert_eq!(all.len(), count);
     }
 
+    /// Asserts that each of `keys` has the `expected` action.
+    fn assert_bound(keys: &[KeyCode], expected: KeyAction) {
+        for code in keys {
+            assert_eq!(action(key(*code)), Some(expected), "{code:?}");
+        }
+    }
+
+    #[test]
+    fn the_keys_of_releases_d236899_and_5b112ed_keep_their_actions() {
+        assert_bound(
+            &[Right, Char('l'), Down, Char('j')],
+            KeyAction::Step(Forward, 1),
+        );
+        assert_bound(&[Left, Char('h'), Up, Char('k')], KeyAction::Step(Back, 1));
+        assert_bound(&[PageDown], KeyAction::Step(Forward, 100));
+        assert_bound(&[PageUp], KeyAction::Step(Back, 100));
+        assert_bound(&[Home, Char('g')], KeyAction::Edge(Back));
+        assert_bound(&[End, Char('G')], KeyAction::Edge(Forward));
+        assert_bound(&[Char('c')], KeyAction::Continue(Forward));
+        assert_bound(&[Char('C')], KeyAction::Continue(Back));
+        assert_bound(&[Char('d')], KeyAction::Ask(PromptKind::Delete));
+        assert_bound(&[Char('t')], KeyAction::Ask(PromptKind::Time));
+        assert_bound(&[Char('f')], KeyAction::Ask(PromptKind::Client));
+        assert_bound(&[Tab], KeyAction::NextFlagged);
+        assert_bound(&[Char('/')], KeyAction::Ask(PromptKind::Search));
+        assert_bound(&[Char('.')], KeyAction::Match(Forward));
+        assert_bound(&[Char(',')], KeyAction::Match(Back));
+        assert_bound(&[Char('s')], KeyAction::ToggleStory);
+        assert_bound(&[Char(']')], KeyAction::Scroll(Forward));
+        assert_bound(&[Char('[')], KeyAction::Scroll(Back));
+        assert_bound(&[Char('?')], KeyAction::Help);
+        assert_bound(&[Char('q')], KeyAction::Quit);
+        assert!(is_interrupt(KeyEvent::new(
+            Char('c'),
+            KeyModifiers::CONTROL
+        )));
+    }
+
+    #[test]
+    fn the_keys_that_release_5b112ed_added_or_reassigned_keep_their_actions() {
+        // In d236899, `L`, `H` and Shift with an arrow moved by 100, `n` and `N` stepped through
+        // the story, and `b` added a breakpoint.
+        assert_bound(&[Char('L')], KeyAction::Step(Forward, 10));
+        assert_bound(&[Char('H')], KeyAction::Step(Back, 10));
+        for (code, direction) in [(Right, Forward), (Left, Back)] {
+            let shifted = KeyEvent::new(code, KeyModifiers::SHIFT);
+            assert_eq!(action(shifted), Some(KeyAction::Step(direction, 10)));
+        }
+        assert_bound(&[Char('n')], KeyAction::Finding(Forward));
+        assert_bound(&[Char('N')], KeyAction::Finding(Back));
+        assert_bound(&[Char('b')], KeyAction::Bounce(Forward));
+
+        assert_bound(&[Char('B')], KeyAction::Bounce(Back));
+        assert_bound(&[Enter], KeyAction::Choose);
+        assert_bound(&[Char('+'), Char('=')], KeyAction::Zoom(Zoom::In));
+        assert_bound(&[Char('-')], KeyAction::Zoom(Zoom::Out));
+        assert_bound(&[Char('0')], KeyAction::Zoom(Zoom::Whole));
+        assert_bound(&[Char('a')], KeyAction::Ask(PromptKind::Breakpoint));
+    }
+
     #[test]
     fn help_fits_the_smallest_terminal() {
         for (_, keys, _, what) in KEYS {

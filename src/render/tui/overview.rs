@@ -110,20 +110,10 @@ impl Overview {
 }
 
 fn begins(kind: FaultKind) -> bool {
-    match kind {
-        FaultKind::Restart | FaultKind::HostUp | FaultKind::Healed => false,
-        FaultKind::Cut
-        | FaultKind::Clog
-        | FaultKind::Spike
-        | FaultKind::Loss
-        | FaultKind::Reset
-        | FaultKind::Refuse
-        | FaultKind::Pause
-        | FaultKind::Slow
-        | FaultKind::Crash
-        | FaultKind::HostDown
-        | FaultKind::Shutdown => true,
-    }
+    !matches!(
+        kind,
+        FaultKind::Restart | FaultKind::HostUp | FaultKind::Healed
+    )
 }
 
 fn phase(now: &RunState, node: NodeId) -> FailoverPhase {
@@ -245,7 +235,7 @@ pub fn line(
     if let Some(column) = span.column(here, room) {
         cells.cells[column] = ("▼", Tone::Selected);
     }
-    let mut text = StyledText::default().with(Tone::Faint, from);
+    let mut text = StyledText::new(Tone::Faint, from);
     for (mark, tone) in cells.cells {
         text.push(tone, mark);
     }
@@ -255,7 +245,7 @@ pub fn line(
 /// Returns the legend as one line.
 pub fn legend() -> StyledText {
     let each = LEGEND.map(|(mark, what)| format!("{mark} {what}"));
-    StyledText::default().with(Tone::Faint, each.join("  "))
+    StyledText::new(Tone::Faint, each.join("  "))
 }
 
 /// Returns the character of a column that has no mark.

@@ -10,7 +10,7 @@ use textwrap::core::display_width;
 
 use super::app::App;
 use super::text::{Palette, StyledText, Tone};
-use crate::render::text::format::{count, grouped};
+use crate::render::text::format::{client_totals, count, grouped};
 use crate::render::text::table::TextAlign;
 
 /// The minimum width at which lines include secondary details.
@@ -46,7 +46,7 @@ pub fn nodes(
         let state = now.node_state(node);
         let changed = now.changed().contains(&ChangedHost::Node(node));
         let name = format!("{}{}", state.node, if changed { "*" } else { "" });
-        let name = StyledText::default().with(Tone::Strong, TextAlign::Left.pad(&name, indent));
+        let name = StyledText::new(Tone::Strong, TextAlign::Left.pad(&name, indent));
         match detail {
             NodeDetail::Whole => {
                 full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent, palette)
@@ -157,19 +157,9 @@ pub fn clients(
         let bounces = state.open.iter().any(|open| open.bounces > 0);
         let tone = if bounces { Tone::Bad } else { Tone::Plain };
         let mark = if changed { "*" } else { "" };
-        let text = StyledText::default()
-            .with(Tone::Strong, format!("{}{mark}  ", state.client))
+        let text = StyledText::new(Tone::Strong, format!("{}{mark}  ", state.client))
             .with(tone, state.to_string())
-            .with(
-                Tone::Faint,
-                format!(
-                    "; {} served, {} failed, {}, {}",
-                    grouped(state.served),
-                    grouped(state.failed),
-                    count(state.hops, "redirect"),
-                    count(state.bounces, "bounce")
-                ),
-            );
+            .with(Tone::Faint, format!("; {}", client_totals(&state)));
         let mut followed = text.wrap(width, 2, palette);
         followed.truncate(MAX_LINES);
         lines.extend(followed);
@@ -180,8 +170,7 @@ pub fn clients(
     for client in others.clone() {
         if now.changed().contains(&ChangedHost::Client(client)) {
             let state = now.client_state(client);
-            let text = StyledText::default()
-                .with(Tone::Strong, format!("{}*  ", state.client))
+            let text = StyledText::new(Tone::Strong, format!("{}*  ", state.client))
                 .with(Tone::Plain, state.to_string());
             lines.push(text.truncate(width, palette));
         }
@@ -205,9 +194,9 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
         *places.entry(position).or_default() += 1;
     }
     if all == 0 {
-        return StyledText::default().with(Tone::Faint, "no other client");
+        return StyledText::new(Tone::Faint, "no other client");
     }
-    let mut text = StyledText::default().with(Tone::Plain, format!("{} others: ", grouped(all)));
+    let mut text = StyledText::new(Tone::Plain, format!("{} others: ", grouped(all)));
     if bounced > 0 {
         text.push(Tone::Bad, format!("{} bouncing, ", grouped(bounced)));
     }

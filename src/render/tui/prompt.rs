@@ -66,25 +66,21 @@ impl Prompt {
     /// Applies an edit.
     pub fn edit(&mut self, edit: PromptEdit) -> PromptState {
         match edit {
+            PromptEdit::Enter => return PromptState::Done,
+            PromptEdit::Escape => return PromptState::Dropped,
+            // Backspace on empty input closes the prompt.
+            PromptEdit::Erase if self.answer.is_empty() => return PromptState::Dropped,
+            PromptEdit::Erase => {
+                self.answer.pop();
+            }
+            PromptEdit::Clear => self.answer.clear(),
             PromptEdit::Type(typed) => {
                 if self.answer.chars().count() < MAX_INPUT_CHARS && !typed.is_control() {
                     self.answer.push(typed);
                 }
-                PromptState::More
             }
-            // Backspace on empty input closes the prompt.
-            PromptEdit::Erase if self.answer.is_empty() => PromptState::Dropped,
-            PromptEdit::Erase => {
-                self.answer.pop();
-                PromptState::More
-            }
-            PromptEdit::Clear => {
-                self.answer.clear();
-                PromptState::More
-            }
-            PromptEdit::Enter => PromptState::Done,
-            PromptEdit::Escape => PromptState::Dropped,
         }
+        PromptState::More
     }
 }
 

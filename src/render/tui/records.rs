@@ -42,8 +42,7 @@ pub fn story(app: &App<'_>, width: usize, height: usize, palette: Palette) -> Ve
         .map(|row| row_lines(app, row, width, palette))
         .collect();
     if app.position() == CursorPosition(0) {
-        let start =
-            StyledText::default().with(Tone::Selected, "▶ before the first of these records");
+        let start = StyledText::new(Tone::Selected, "▶ before the first of these records");
         let mut all = vec![start.truncate(width, palette)];
         all.extend(lines.into_iter().flatten());
         all.truncate(height);
@@ -126,29 +125,14 @@ fn row_lines(app: &App<'_>, row: &RecordRow, width: usize, palette: Palette) -> 
         (false, false, true) => Tone::Plain,
         (false, false, false) => Tone::Faint,
     };
-    let time = if row.here {
-        Tone::Selected
+    let (strong, faint) = if row.here {
+        (Tone::Selected, Tone::Selected)
     } else {
-        Tone::Faint
+        (Tone::Strong, Tone::Faint)
     };
-    let text = StyledText::default()
-        .with(
-            if row.here {
-                Tone::Selected
-            } else {
-                Tone::Strong
-            },
-            format!("{} ", row.mark),
-        )
-        .with(time, format!("{:>9} ", instant(row.line.at_ns)))
-        .with(
-            if row.here {
-                Tone::Selected
-            } else {
-                Tone::Strong
-            },
-            who,
-        )
+    let text = StyledText::new(strong, format!("{} ", row.mark))
+        .with(faint, format!("{:>9} ", instant(row.line.at_ns)))
+        .with(strong, who)
         .with(words, row.line.words.clone());
     if row.here {
         let mut lines = text.wrap(width, 2, palette);

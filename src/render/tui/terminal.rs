@@ -107,10 +107,8 @@ impl Screen {
     /// # Errors
     /// Fails if the terminal cannot be written.
     pub fn draw(&mut self, draw: impl FnOnce(&mut ratatui::Frame<'_>)) -> Result<(), Failure> {
-        match self.terminal.draw(draw) {
-            Ok(_) => Ok(()),
-            Err(error) => Err(cannot("draw", &error)),
-        }
+        let drawn = self.terminal.draw(draw);
+        drawn.map(drop).map_err(|error| cannot("draw", &error))
     }
 
     /// Waits up to [`POLL_INTERVAL`] for an input.

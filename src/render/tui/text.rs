@@ -57,6 +57,11 @@ impl Palette {
 pub struct StyledText(Vec<(Tone, String)>);
 
 impl StyledText {
+    /// Creates a text of one piece.
+    pub fn new(tone: Tone, piece: impl Into<String>) -> StyledText {
+        StyledText(vec![(tone, piece.into())])
+    }
+
     /// Returns the text with a piece appended.
     pub fn with(mut self, tone: Tone, piece: impl Into<String>) -> StyledText {
         self.0.push((tone, piece.into()));

@@ -34,7 +34,7 @@ pub fn draw(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>) {
             "This terminal is {} by {}; rebound tui needs {} by {}. q quits.",
             area.width, area.height, MIN_SIZE.0, MIN_SIZE.1
         );
-        let text = StyledText::default().with(Tone::Plain, words);
+        let text = StyledText::new(Tone::Plain, words);
         show(
             frame,
             area,
@@ -100,11 +100,7 @@ fn findings_overlay(
     lines.extend(findings::shown(rows, chosen, room));
     lines.resize(room + 1, Line::default());
     let keys = "↓ ↑ choose, Enter goes there, Esc goes back";
-    lines.push(
-        StyledText::default()
-            .with(Tone::Selected, keys)
-            .truncate(width, palette),
-    );
+    lines.push(StyledText::new(Tone::Selected, keys).truncate(width, palette));
     show(frame, area, lines);
 }
 
@@ -191,11 +187,7 @@ fn nodes_shown(
     lines.truncate(room);
     if shown < count && lines.len() < room {
         let words = format!("… {} more: ] and [ show other nodes", count - shown);
-        lines.push(
-            StyledText::default()
-                .with(Tone::Warning, words)
-                .truncate(pane.width.into(), palette),
-        );
+        lines.push(StyledText::new(Tone::Warning, words).truncate(pane.width.into(), palette));
     }
     lines
 }
@@ -212,8 +204,7 @@ fn title(frame: &mut Frame<'_>, pane: Rect, words: &str, palette: Palette) {
 /// Renders a horizontal rule with a title.
 fn rule(words: &str, width: usize, palette: Palette) -> Line<'static> {
     let rule = "─".repeat(width.saturating_sub(display_width(words) + 4));
-    StyledText::default()
-        .with(Tone::Faint, "── ")
+    StyledText::new(Tone::Faint, "── ")
         .with(Tone::Strong, words)
         .with(Tone::Faint, format!(" {rule}"))
         .truncate(width, palette)
@@ -249,11 +240,7 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
     };
     let skip = down.min(height.saturating_sub(room));
     let mut lines: Vec<_> = (skip..height).take(room).map(row).collect();
-    lines.push(
-        StyledText::default()
-            .with(Tone::Selected, more)
-            .truncate(width, palette),
-    );
+    lines.push(StyledText::new(Tone::Selected, more).truncate(width, palette));
     show(frame, area, lines);
 }
 

@@ -589,19 +589,17 @@ impl DiagramBuilder {
             ServerEvent::Gate {
                 peer,
                 command,
-                verdict,
+                verdict: GateVerdict::Postponed(_),
                 ..
-            } => match verdict {
-                GateVerdict::Postponed(_) => {
-                    let number = line.number;
-                    let label = format!("holds {}", labels::command(command, number));
-                    let client = self.run.client_at(peer);
-                    let of = client.map(|client| Owner { client, number });
-                    let who = (who, NoteStyle::Held);
-                    self.push_note(StoryKind::Gate, of, who, (label, line.words));
-                }
-                GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
-            },
+            } => {
+                let number = line.number;
+                let label = format!("holds {}", labels::command(command, number));
+                let client = self.run.client_at(peer);
+                let of = client.map(|client| Owner { client, number });
+                let who = (who, NoteStyle::Held);
+                self.push_note(StoryKind::Gate, of, who, (label, line.words));
+            }
+            ServerEvent::Gate { .. } => {}
             ServerEvent::Released { commands: 0 } => {}
             ServerEvent::Released { commands } => {
                 let label = format!(
@@ -767,26 +765,6 @@ impl DiagramBuilder {
 /// Returns `true` for cluster events that repeat other rows: a third node learning of a slot move,
 /// and a vote, which has an arrow.
 fn is_routine(node: NodeId, what: ClusterEvent) -> bool {
-    match what {
-        ClusterEvent::SlotsMoved { to, .. } => to != node,
-        ClusterEvent::Voted { .. } => true,
-        ClusterEvent::PossiblyFailing { .. }
-        | ClusterEvent::Failed { .. }
-        | ClusterEvent::Reachable { .. }
-        | ClusterEvent::State { .. }
-        | ClusterEvent::ElectionPlanned { .. }
-        | ClusterEvent::ElectionMoved { .. }
-        | ClusterEvent::ElectionReset { .. }
-        | ClusterEvent::CannotFailOver { .. }
-        | ClusterEvent::ElectionStarted { .. }
-        | ClusterEvent::ElectionWon { .. }
-        | ClusterEvent::VoteRefused { .. }
-        | ClusterEvent::ShardJoined { .. }
-        | ClusterEvent::NodeMet { .. }
-        | ClusterEvent::NodeForgotten { .. }
-        | ClusterEvent::SlotMigration { .. }
-        | ClusterEvent::ManualFailoverStarted { .. }
-        | ClusterEvent::ManualFailoverEnded { .. }
-        | ClusterEvent::EpochTaken { .. } => false,
-    }
+    matches!(what, ClusterEvent::Voted { .. })
+        || matches!(what, ClusterEvent::SlotsMoved { to, .. } if to != node)
 }

@@ -1,10 +1,10 @@
 //! Classification of messages for the diagram's filter.
 
 use crate::run::RunState;
-use crate::story::StoryKind;
+use crate::story::{StoryKind, is_handshake};
 use rebound_net::HostId;
 use rebound_sim::scenario::HostRole;
-use rebound_sim::valkey::{BusKind, Command, Message, NodeId, ReplOp, Reply};
+use rebound_sim::valkey::{BusKind, Command, Message, NodeId, Reply};
 
 /// Returns a message's kind, and `true` if a condensed diagram drops it as routine. A replica's
 /// first handshake is routine, because every run starts with one.
@@ -20,22 +20,15 @@ pub(super) fn of(
             let unlinked = |node: NodeId| !run.node(node).linked;
             between_nodes(message, unlinked(from), unlinked(to))
         }
-        _ => match message {
-            Message::Request(request) if is_reconfiguration(request.command) => {
-                (StoryKind::Operator, false)
-            }
-            Message::Request(_)
-            | Message::Reply { .. }
-            | Message::Stream(_)
-            | Message::Snapshot(_)
-            | Message::Bus(_)
-            | Message::Bytes { .. } => (StoryKind::Message, false),
-        },
+        _ if matches!(message, Message::Request(request) if is_reconfiguration(request.command)) => {
+            (StoryKind::Operator, false)
+        }
+        _ => (StoryKind::Message, false),
     }
 }
 
 /// Returns `true` for the commands with which Sentinel reconfigures a node.
-fn is_reconfiguration(command: Command) -> bool {
+pub(super) fn is_reconfiguration(command: Command) -> bool {
     matches!(
         command,
         Command::ReplicaOf(_) | Command::Failover { .. } | Command::FailoverAbort
@@ -62,28 +55,9 @@ fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (S
                 (StoryKind::Handshake, true)
             }
         }
-        Message::Bytes { .. } => (StoryKind::Message, false),
         Message::Snapshot(_) => (StoryKind::Handshake, to_unlinked),
-        Message::Stream(entry) => match entry.op {
-            ReplOp::HandOver(_) | ReplOp::HandOverOff => (StoryKind::Handshake, false),
-            ReplOp::Ping
-            | ReplOp::GetAck
-            | ReplOp::TakeOver(_)
-            | ReplOp::Set(..)
-            | ReplOp::Incr(..)
-            | ReplOp::Del(..)
-            | ReplOp::LPush(..)
-            | ReplOp::LPop(..)
-            | ReplOp::Publish(..)
-            | ReplOp::RPush(..)
-            | ReplOp::XAdd(..)
-            | ReplOp::FlushAll(_)
-            | ReplOp::ExpireAt(..)
-            | ReplOp::Expired(_)
-            | ReplOp::ImportBegins(_)
-            | ReplOp::Import(..)
-            | ReplOp::ImportEnds(_) => (StoryKind::Message, false),
-        },
+        Message::Stream(_) if is_handshake(message) => (StoryKind::Handshake, false),
+        Message::Stream(_) | Message::Bytes { .. } => (StoryKind::Message, false),
         Message::Bus(bus) => match bus.kind {
             BusKind::FailoverAuthAck
             | BusKind::FailoverAuthNack

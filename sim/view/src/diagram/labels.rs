@@ -1,5 +1,6 @@
 //! Short labels for arrows and notes.
 
+use super::kinds::is_reconfiguration;
 use super::{Arrow, ArrowStyle, NoteStyle};
 use crate::format::{self, Describe, RoleText};
 use rebound_engine::Duration;
@@ -44,15 +45,11 @@ pub(super) fn message(
     let (label, look) = match message {
         Message::Request(request) => {
             let given = request.command;
-            let whole = matches!(
-                given,
-                Command::ReplicaOf(_) | Command::Failover { .. } | Command::FailoverAbort
-            );
             let label = if matches!(given, Command::Psync { failover: true, .. }) {
                 "PSYNC … FAILOVER".to_owned()
             } else if between_nodes {
                 given.kind().name().to_owned()
-            } else if whole {
+            } else if is_reconfiguration(given) {
                 given.describe(names)
             } else {
                 command(given.kind(), number)
@@ -86,26 +83,14 @@ fn bus(kind: BusKind) -> &'static str {
 }
 
 fn stream(op: ReplOp) -> &'static str {
-    match op {
-        ReplOp::HandOver(_) => "a failover is in progress",
-        ReplOp::HandOverOff => "failover cancelled",
-        ReplOp::TakeOver(_) => "take over",
-        ReplOp::Ping
-        | ReplOp::GetAck
-        | ReplOp::Set(..)
-        | ReplOp::Incr(..)
-        | ReplOp::Del(..)
-        | ReplOp::LPush(..)
-        | ReplOp::LPop(..)
-        | ReplOp::Publish(..)
-        | ReplOp::RPush(..)
-        | ReplOp::XAdd(..)
-        | ReplOp::FlushAll(_)
-        | ReplOp::ExpireAt(..)
-        | ReplOp::Expired(_)
-        | ReplOp::ImportBegins(_)
-        | ReplOp::Import(..)
-        | ReplOp::ImportEnds(_) => "replication stream",
+    if matches!(op, ReplOp::HandOver(_)) {
+        "a failover is in progress"
+    } else if op == ReplOp::HandOverOff {
+        "failover cancelled"
+    } else if matches!(op, ReplOp::TakeOver(_)) {
+        "take over"
+    } else {
+        "replication stream"
     }
 }
 

@@ -13,6 +13,7 @@ mod rows;
 mod tests;
 
 use rebound_engine::Time;
+use strum::IntoStaticStr;
 
 #[doc(hidden)]
 pub use crate::compat::diagram::*;
@@ -132,7 +133,8 @@ pub enum ArrowOutcome {
 }
 
 /// The kind of an arrow, which decides how it is drawn.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum ArrowStyle {
     /// A request.
     Request,
@@ -176,7 +178,8 @@ pub struct Note {
 }
 
 /// The kind of a note, which decides how it is drawn.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum NoteStyle {
     /// A change of role, link or failover state, or a cluster event.
     State,

@@ -19,12 +19,8 @@ use rebound_sim::valkey::{
 };
 
 /// Formats a count with its noun: `1 redirect`, `2 redirects`.
-pub(super) fn count(n: u64, one: &str) -> String {
-    if n == 1 {
-        format!("1 {one}")
-    } else {
-        format!("{} {one}s", group_digits(n))
-    }
+pub fn count(n: u64, one: &str) -> String {
+    format!("{} {one}{}", grouped(n), if n == 1 { "" } else { "s" })
 }
 
 /// Joins names as `a`, `a and b` or `a, b and c`. More than six become five and a count.
@@ -41,14 +37,14 @@ pub(super) fn join_names(names: &[String]) -> String {
             format!(
                 "{} and {} others",
                 names[..NAMED].join(", "),
-                group_digits(others)
+                grouped(others)
             )
         }
     }
 }
 
 /// Formats `1234567` as `1,234,567`.
-fn group_digits(n: u64) -> String {
+pub fn grouped(n: u64) -> String {
     let digits = n.to_string();
     let mut text = String::new();
     for (index, digit) in digits.chars().enumerate() {

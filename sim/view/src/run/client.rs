@@ -82,13 +82,10 @@ impl ClientView {
     }
 
     pub(super) fn on_end(&mut self, number: u32, outcome: CommandOutcome) {
-        match outcome {
-            CommandOutcome::Served => self.served += 1,
-            CommandOutcome::Error(_)
-            | CommandOutcome::Redirect
-            | CommandOutcome::TimedOut
-            | CommandOutcome::Disconnected
-            | CommandOutcome::Unreachable => self.failed += 1,
+        if outcome == CommandOutcome::Served {
+            self.served += 1;
+        } else {
+            self.failed += 1;
         }
         if let Some(command) = self.command_mut(number)
             && command.outcome.replace(outcome).is_none()

@@ -144,13 +144,11 @@ impl NodeView {
 
     /// Applies a gate decision. Returns `true` if the state changed.
     pub(super) fn on_gate(&mut self, peer: HostId, verdict: GateVerdict) -> bool {
-        match verdict {
-            GateVerdict::Postponed(_) => {
-                self.held.push(peer);
-                true
-            }
-            GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => false,
+        let postponed = matches!(verdict, GateVerdict::Postponed(_));
+        if postponed {
+            self.held.push(peer);
         }
+        postponed
     }
 
     /// Releases all postponed commands. Any that is postponed again gets a new gate record.

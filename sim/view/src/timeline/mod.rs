@@ -176,11 +176,6 @@ impl TimelineBuilder {
     fn lanes(&self, findings: &[FindingMark]) -> Vec<Lane> {
         let flagged = |lane| findings.iter().position(|mark| mark.lane == Some(lane));
         let names = self.run.names();
-        let node = |node: u32| Lane {
-            name: names.node(NodeId(node as u16)).to_owned(),
-            kind: LaneKind::Node,
-            flagged: None,
-        };
         let client = |client: u32| Lane {
             name: names.client(ClientId(client)),
             kind: LaneKind::Client,
@@ -192,8 +187,9 @@ impl TimelineBuilder {
             flagged: None,
         };
         let sentinels = (0..self.lanes.sentinels).map(|n| names.sentinel(SentinelId(n as u8)));
-        (0..self.lanes.nodes)
-            .map(node)
+        let nodes = (0..self.lanes.nodes).map(|n| names.node(NodeId(n as u16)));
+        nodes
+            .map(|name| other(name.to_owned(), LaneKind::Node))
             .chain((0..self.lanes.clients).map(client))
             .chain(sentinels.map(|name| other(name, LaneKind::Sentinel)))
             .chain([other("the operator".to_owned(), LaneKind::Operator)])
@@ -296,16 +292,12 @@ impl TimelineBuilder {
                 },
             ) => {
                 took = whole.as_nanos();
-                progress = match outcome {
-                    CommandOutcome::Served if kind.flags().any(Flags::WRITE) => {
-                        CommandProgress::Written
-                    }
-                    CommandOutcome::Served => CommandProgress::Read,
-                    CommandOutcome::Error(_)
-                    | CommandOutcome::Redirect
-                    | CommandOutcome::TimedOut
-                    | CommandOutcome::Disconnected
-                    | CommandOutcome::Unreachable => CommandProgress::Failed,
+                progress = if outcome != CommandOutcome::Served {
+                    CommandProgress::Failed
+                } else if kind.flags().any(Flags::WRITE) {
+                    CommandProgress::Written
+                } else {
+                    CommandProgress::Read
                 };
             }
             Event::Net(_)

@@ -89,6 +89,15 @@ pub fn draw_x_ticks(svg: &mut Svg, y: f64, right: f64, ticks: &[(f64, String)]) 
     }
 }
 
+/// Returns about `wanted` ticks for a time axis from zero at `left` to `end_ns` at `right`.
+pub fn time_ticks(end_ns: f64, wanted: usize, left: f64, right: f64) -> Vec<(f64, String)> {
+    let x = |tick: f64| left + tick / end_ns * (right - left);
+    let mut ticks = linear(end_ns, wanted);
+    ticks.retain(|tick| *tick <= end_ns);
+    let labelled = |tick| (x(tick), label(AxisUnit::Nanos, tick));
+    ticks.into_iter().map(labelled).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

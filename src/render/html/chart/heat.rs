@@ -47,23 +47,18 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
     for ((_, cells), place) in heat.rows.iter().zip(heat.slots) {
         let y = TOP + row_height * *place as f64;
         let mut from = 0;
-        while from < cells.len() {
-            let shade = shade(cells[from], max);
-            let same = cells[from..]
-                .iter()
-                .take_while(|value| self::shade(**value, max) == shade)
-                .count();
-            if let Some(shade) = shade {
+        for run in cells.chunk_by(|a, b| shade(*a, max) == shade(*b, max)) {
+            if let Some(shade) = shade(run[0], max) {
                 paths[shade].push_str(&format!(
                     "M{} {}h{}v{}H{}z",
                     coordinate(left + cell * from as f64),
                     coordinate(y),
-                    coordinate(cell * same as f64),
+                    coordinate(cell * run.len() as f64),
                     coordinate(row_height - 0.5),
                     coordinate(left + cell * from as f64)
                 ));
             }
-            from += same;
+            from += run.len();
         }
     }
     for (shade, path) in paths.iter().enumerate() {
@@ -82,17 +77,8 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
         free_from = middle + 10.0;
     }
     let whole = columns as f64 * heat.cell_ns as f64;
-    let ticks: Vec<(f64, String)> =
-        axis::linear(whole, if width == ChartWidth::Wide { 8 } else { 4 })
-            .into_iter()
-            .filter(|tick| *tick <= whole)
-            .map(|tick| {
-                (
-                    left + tick / whole * (right - left),
-                    axis::label(AxisUnit::Nanos, tick),
-                )
-            })
-            .collect();
+    let wanted = if width == ChartWidth::Wide { 8 } else { 4 };
+    let ticks = axis::time_ticks(whole, wanted, left, right);
     axis::draw_x_ticks(&mut svg, floor, right, &ticks);
     svg.text(
         "axis-name",
@@ -136,17 +122,12 @@ fn rounded(value: f64) -> f64 {
 }
 
 fn legend(svg: &mut Svg, y: f64, max: f64) {
-    let ends: Vec<f64> = (1..=SHADES)
-        .map(|shade| {
-            let share = shade as f64 / SHADES as f64;
-            max * share * share
-        })
-        .collect();
     let step = 54.0;
-    for (shade, end) in ends.iter().enumerate() {
+    for shade in 0..SHADES {
+        let share = (shade + 1) as f64 / SHADES as f64;
         let x = step * shade as f64;
         svg.rect(&format!("shade-{shade}"), (x, y), (step - 2.0, 10.0), "");
-        let end = axis::label(AxisUnit::Count, rounded(*end));
+        let end = axis::label(AxisUnit::Count, rounded(max * share * share));
         svg.text("label", (x + step - 2.0, y + 24.0), TextAnchor::End, &end);
     }
 }

@@ -10,6 +10,8 @@ mod intervals;
 mod share;
 mod time_series;
 
+use strum::IntoStaticStr;
+
 use super::svg::Svg;
 use super::table::Table;
 use super::{Markup, markup};
@@ -22,7 +24,8 @@ pub use share::{BarSegment, share_bar};
 pub use time_series::{TimeSeries, time_series};
 
 /// The two widths at which a chart is drawn.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum ChartWidth {
     /// For desktop screens and print.
     Wide,
@@ -40,11 +43,8 @@ impl ChartWidth {
     }
 
     /// Returns the CSS class.
-    const fn class(self) -> &'static str {
-        match self {
-            ChartWidth::Wide => "wide",
-            ChartWidth::Narrow => "narrow",
-        }
+    fn class(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -68,9 +68,7 @@ pub fn figure(of: &ChartFigure<'_>, draw: impl Fn(ChartWidth) -> (Svg, Markup)) 
         let attributes = markup!(" class=\"chart {}\"{}", width.class(), attributes);
         svg.render(of.name, &attributes)
     };
-    let id = of
-        .id
-        .map_or(Markup::default(), |id| markup!(" id=\"{}\"", id));
+    let id = of.id.map(|id| markup!(" id=\"{}\"", id));
     markup!(
         "<figure{}>\n<figcaption><strong>{}</strong> {}</figcaption>\n{}{}{}\
          <details><summary>The data as a table</summary>\n{}</details>\n</figure>\n",

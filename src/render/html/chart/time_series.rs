@@ -57,16 +57,7 @@ pub fn time_series(of: &TimeSeries<'_>) -> Svg {
     }
     svg.line("axis", (LEFT, floor), (right, floor));
     let end = whole * of.step_ns as f64;
-    let ticks: Vec<(f64, String)> = axis::linear(end, 4)
-        .into_iter()
-        .filter(|tick| *tick <= end)
-        .map(|tick| {
-            (
-                LEFT + tick / end * (right - LEFT),
-                axis::label(AxisUnit::Nanos, tick),
-            )
-        })
-        .collect();
+    let ticks = axis::time_ticks(end, 4, LEFT, right);
     axis::draw_x_ticks(&mut svg, floor, WIDTH, &ticks);
     svg
 }

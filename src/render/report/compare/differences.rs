@@ -1,29 +1,22 @@
 //! The section of a comparison that plots each behaviour's difference from the first.
 
 use rebound_batch::compare::{
-    IntervalMethod, MeanDifference, Metric, MetricUnit, ScenarioComparison,
+    BehaviourColumn, IntervalMethod, Metric, MetricUnit, ScenarioComparison,
 };
 
 use crate::render::html::chart::{IntervalRow, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::comparison::conclusion::NEGLIGIBLE;
-use crate::render::text::comparison::rows::{change, difference, spread};
+use crate::render::text::comparison::rows::{
+    against_first, change, difference, differing_metrics, spread,
+};
 
 /// Renders one forest plot for each metric in which any behaviour differs.
 pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup {
     let Some((first, others)) = scenario.behaviours.split_first() else {
         return Markup::default();
     };
-    let of = |index: usize, metric: Metric| -> Option<MeanDifference> {
-        let all = others.get(index)?.against_first.as_ref()?;
-        all.get(metric.name()).copied()
-    };
-    let differs = |metric: Metric| {
-        (0..others.len()).any(|index| {
-            of(index, metric).is_some_and(|d| d.mean != 0.0 || d.low != 0.0 || d.high != 0.0)
-        })
-    };
-    let metrics: Vec<Metric> = Metric::ALL.into_iter().filter(|m| differs(*m)).collect();
+    let metrics = differing_metrics(others);
     let mut html = markup!("<h3>Difference from {}</h3>\n", first.behaviour);
     if metrics.is_empty() {
         html.push(markup!("<p>No figure differs in any run.</p>\n"));
@@ -48,18 +41,14 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
         table = table.number(&other.behaviour);
     }
     for metric in metrics {
-        let found: Vec<(usize, MeanDifference)> = (0..others.len())
-            .filter_map(|index| Some((index, of(index, metric)?)))
-            .collect();
-        let name = |index: usize| others[index].behaviour.as_str();
-        html.push(panel(metric, &found, spread(first, metric).mean, &name));
+        html.push(panel(metric, others, spread(first, metric).mean));
         let mut row = vec![Cell::text(metric.words())];
-        row.extend((0..others.len()).map(|index| {
-            of(index, metric).map_or_else(
-                || Cell::text(""),
-                |d| Cell::number(&difference(metric, d), d.mean),
-            )
-        }));
+        for other in others {
+            row.push(match against_first(other, metric) {
+                Some(d) => Cell::number(&difference(metric, d), d.mean),
+                None => Cell::text(""),
+            });
+        }
         table.row(row);
     }
     markup!(
@@ -69,16 +58,12 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
     )
 }
 
-fn panel<'a>(
-    metric: Metric,
-    found: &[(usize, MeanDifference)],
-    before: f64,
-    name: &dyn Fn(usize) -> &'a str,
-) -> Markup {
-    let rows: Vec<IntervalRow<'_>> = found
+fn panel(metric: Metric, others: &[BehaviourColumn], before: f64) -> Markup {
+    let rows: Vec<IntervalRow<'_>> = others
         .iter()
-        .map(|(index, d)| IntervalRow {
-            name: name(*index),
+        .filter_map(|other| Some((other.behaviour.as_str(), against_first(other, metric)?)))
+        .map(|(name, d)| IntervalRow {
+            name,
             mean: d.mean,
             low: d.low,
             high: d.high,
@@ -90,7 +75,7 @@ fn panel<'a>(
                 }
                 MetricUnit::Runs | MetricUnit::Count | MetricUnit::Nanos => change(metric, d.mean),
             },
-            tooltip: format!("{}: {}", name(*index), difference(metric, *d)),
+            tooltip: format!("{name}: {}", difference(metric, d)),
         })
         .collect();
     let labels: Vec<&str> = rows.iter().map(|row| row.tooltip.as_str()).collect();

@@ -8,7 +8,7 @@ mod summary;
 use rebound_batch::compare::{CompareReport, ScenarioComparison};
 
 use super::assets;
-use crate::render::html::{self, Markup, Page, markup};
+use crate::render::html::{self, Markup, markup};
 use crate::render::text::format::{grouped, unvalidated};
 
 /// Renders the page.
@@ -36,14 +36,7 @@ pub fn page(report: &CompareReport) -> String {
     for (number, scenario) in report.scenarios.iter().enumerate() {
         body.push(section(report, number, scenario));
     }
-    Page {
-        title: &title,
-        body,
-        data: None,
-        styles: assets::STYLES,
-        scripts: assets::SCRIPTS,
-    }
-    .render()
+    assets::page(&title, [body], None)
 }
 
 /// Renders a note for each behaviour whose rules were not validated against a real server.

@@ -1,13 +1,15 @@
 //! The "Over time" section of a comparison: one small chart per behaviour, on shared scales.
 
 use rebound_batch::compare::{BinnedActivity, ScenarioComparison};
+use strum::{IntoStaticStr, VariantArray};
 
 use crate::render::html::chart::{AxisUnit, TimeSeries, label, time_series};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
 
 /// A quantity that is charted over time.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "lowercase")]
 enum TimeMeasure {
     Redirects,
     Postponed,
@@ -15,25 +17,11 @@ enum TimeMeasure {
 }
 
 impl TimeMeasure {
-    const ALL: [TimeMeasure; 3] = [
-        TimeMeasure::Redirects,
-        TimeMeasure::Postponed,
-        TimeMeasure::Served,
-    ];
-
     const fn words(self) -> &'static str {
         match self {
             TimeMeasure::Redirects => "Redirects per second",
             TimeMeasure::Postponed => "Commands postponed at a time",
             TimeMeasure::Served => "Commands served per second",
-        }
-    }
-
-    const fn class(self) -> &'static str {
-        match self {
-            TimeMeasure::Redirects => "redirects",
-            TimeMeasure::Postponed => "postponed",
-            TimeMeasure::Served => "served",
         }
     }
 
@@ -72,7 +60,7 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
          same scale.</p>\n",
         short_span(first.bin_ns)
     );
-    for measure in TimeMeasure::ALL {
+    for &measure in TimeMeasure::VARIANTS {
         html.push(row(scenario, measure, &courses));
     }
     html
@@ -99,7 +87,7 @@ fn row(
             values,
             step_ns: course.bin_ns.max(1),
             max,
-            class: measure.class(),
+            class: measure.into(),
         });
         let (index, peak) = peak(values);
         let peak_label = label(AxisUnit::Count, rounded(peak));

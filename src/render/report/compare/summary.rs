@@ -64,10 +64,7 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
         }
         table.row_with_note(cells, markup!("{}", sentence));
     }
-    let worst = match shown {
-        0 => Markup::default(),
-        _ => markup!("<h3>Worst runs</h3>\n{}", worst.render()),
-    };
+    let worst = (shown > 0).then(|| markup!("<h3>Worst runs</h3>\n{}", worst.render()));
     let answer = html::answer(&[], &conclusion(scenario));
     markup!("{}{}{}", answer, table.render(), worst)
 }
@@ -87,10 +84,8 @@ fn worst_run(
         Cell::text(seed),
         found
             .worst_seed_findings
-            .map_or(Cell::text("not recorded"), |most| {
-                Cell::number(&grouped(most), most as f64)
-            }),
-        Cell::number(&grouped(found.findings), found.findings as f64),
+            .map_or(Cell::text("not recorded"), Cell::count),
+        Cell::count(found.findings),
         Cell::html(command(&line)),
     ]
 }

@@ -88,15 +88,11 @@ fn with_main_finding(
     report: &RunReport,
 ) -> Result<Timeline, Failure> {
     let TimeWindow { from, until } = timeline.window;
-    let main = report
-        .worst_first()
-        .first()
-        .map(|finding| finding.shows_at());
-    let last_event = |timeline: &Timeline| timeline.events.since_last.iter().sum::<u64>();
-    let last = last_event(&timeline);
-    let Some(main) = main else {
+    let Some(main) = report.worst_first().first().map(|it| it.shows_at()) else {
         return Ok(timeline);
     };
+    let last_event = |timeline: &Timeline| timeline.events.since_last.iter().sum::<u64>();
+    let last = last_event(&timeline);
     let is_whole_run = from == 0 && until.is_none();
     if !is_whole_run || timeline.left_out == 0 || main <= last {
         return Ok(timeline);

@@ -11,13 +11,16 @@ use capture::RunDetails;
 pub use capture::{RunPageData, capture};
 pub use side_by_side::{SideBySide, page as side_by_side_page};
 
+use percent_encoding::utf8_percent_encode;
 use rebound_batch::baseline::TrackedFinding;
 use rebound_engine::Duration;
 use rebound_sim::results::{ChainHop, Finding, RunReport};
 
 use super::{assets, baseline};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
-use crate::render::text::format::{self, Figures, count, found_by, grouped, instant, unvalidated};
+use crate::render::text::format::{
+    self, Figures, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
+};
 
 /// Renders the page.
 pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
@@ -181,21 +184,9 @@ fn link(finding: &Finding) -> String {
 /// Returns the URL fragment for a time and client on the timeline.
 fn timeline_fragment(at_ns: u64, client: Option<&str>) -> String {
     let client = client.map_or(String::new(), |client| {
-        format!("&client={}", percent_encode(client))
+        format!("&client={}", utf8_percent_encode(client, URI_ESCAPED))
     });
     format!("#t={at_ns}ns{client}")
-}
-
-/// Percent-encodes a client's name for a URL fragment.
-fn percent_encode(name: &str) -> String {
-    let mut text = String::new();
-    for byte in name.bytes() {
-        match byte {
-            b if b.is_ascii_alphanumeric() || b"-_./~".contains(&b) => text.push(b as char),
-            b => text.push_str(&format!("%{b:02X}")),
-        }
-    }
-    text
 }
 
 /// The number of hops shown at each end of a long redirect chain.
@@ -208,14 +199,13 @@ fn chain(hops: &[ChainHop]) -> Markup {
         .text("To")
         .text("Bounce")
         .text("The node's own state");
-    for (finding_link, hop) in hops.iter().enumerate() {
-        if hops.len() > 2 * HOPS_SHOWN && finding_link == HOPS_SHOWN {
-            let left = (hops.len() - 2 * HOPS_SHOWN) as u64;
-            table.row(vec![Cell::text(&format!("… {} more", grouped(left)))]);
-        }
-        if hops.len() > 2 * HOPS_SHOWN
-            && (HOPS_SHOWN..hops.len() - HOPS_SHOWN).contains(&finding_link)
-        {
+    let omitted = HOPS_SHOWN..hops.len().saturating_sub(HOPS_SHOWN);
+    for (index, hop) in hops.iter().enumerate() {
+        if omitted.contains(&index) {
+            if index == omitted.start {
+                let more = grouped(omitted.len() as u64);
+                table.row(vec![Cell::text(&format!("… {more} more"))]);
+            }
             continue;
         }
         table.row(vec![

@@ -9,8 +9,8 @@ use crate::render::html::chart::{
     AxisUnit, BarSegment, Bin, BinSeries, ChartFigure, HeatMapData, HistogramAxes, figure,
     heat_map, histogram, range, share_bar,
 };
-use crate::render::html::{Cell, Markup, Table, command, markup};
-use crate::render::text::format::{grouped, share, short_span};
+use crate::render::html::{self, Cell, Markup, Table, command, markup};
+use crate::render::text::format::{grouped, scenario_file, share, short_span};
 
 /// Renders the bar of runs by verdict.
 pub fn verdicts(report: &SweepReport) -> Markup {
@@ -28,24 +28,29 @@ pub fn verdicts(report: &SweepReport) -> Markup {
             part("inconclusive", verdicts.inconclusive),
         ],
     );
-    markup!("<section>\n<h2>Verdicts</h2>\n{}</section>\n", bar)
+    html::section("Verdicts", &bar)
 }
 
 /// Renders the histogram of commands by number of redirects and bounces.
 pub fn chains(report: &SweepReport) -> Markup {
-    let kinds = match &report.detail {
-        Some(detail) => vec![
-            ("redirects", "hops", columns(&detail.chains)),
-            ("bounces", "bounces", columns(&detail.bounces)),
-        ],
-        None => vec![("redirects", "hops", from_histogram(report))],
-    };
-    let (name, x_label) = match &report.detail {
-        Some(_) => (
+    let (name, x_label, caption, kinds) = match &report.detail {
+        Some(detail) => (
             "Redirects and bounces per command",
             "redirects, bounces of one command",
+            "Commands that ended, by number of redirects and by number of bounces; both scales \
+             are logarithmic.",
+            vec![
+                ("redirects", "hops", columns(&detail.chains)),
+                ("bounces", "bounces", columns(&detail.bounces)),
+            ],
         ),
-        None => ("Redirects per command", "redirects of one command"),
+        None => (
+            "Redirects per command",
+            "redirects of one command",
+            "Commands by number of redirects; both scales are logarithmic, and the last column \
+             includes all higher counts.",
+            vec![("redirects", "hops", from_histogram(report))],
+        ),
     };
     let axes = HistogramAxes {
         x_label,
@@ -53,21 +58,8 @@ pub fn chains(report: &SweepReport) -> Markup {
         zero_label: "0",
         y_label: "commands",
     };
-    let caption = match &report.detail {
-        Some(_) => {
-            "Commands that ended, by number of redirects and by number of bounces; both scales \
-             are logarithmic."
-        }
-        None => {
-            "Commands by number of redirects; both scales are logarithmic, and the last column \
-             includes all higher counts."
-        }
-    };
-    let html = histogram_figure(name, caption, axes, &kinds);
-    markup!(
-        "<section>\n<h2>Redirects per command</h2>\n{}</section>\n",
-        html
-    )
+    let figure = histogram_figure(name, caption, axes, &kinds);
+    html::section("Redirects per command", &figure)
 }
 
 /// Renders the histogram of clients by their longest outage.
@@ -85,8 +77,8 @@ pub fn outages(detail: &DetailReport) -> Markup {
     let caption = "Clients of all runs by the longest time in which their reads, or their writes, \
                    went unserved: from the first that was redirected, postponed, refused or lost \
                    to the next that was served.";
-    let html = histogram_figure("Longest outage per client", caption, axes, &kinds);
-    markup!("<section>\n<h2>Unavailability</h2>\n{}</section>\n", html)
+    let figure = histogram_figure("Longest outage per client", caption, axes, &kinds);
+    html::section("Unavailability", &figure)
 }
 
 /// Renders a histogram figure. Each series is a name, a CSS class and its bins.
@@ -116,7 +108,7 @@ fn histogram_figure(
         for (_, _, columns) in kinds {
             let found = columns.iter().find(|column| column.from == from);
             let count = found.map_or(0, |column| column.count);
-            row.push(Cell::number(&grouped(count), count as f64));
+            row.push(Cell::count(count));
         }
         table.row(row);
     }
@@ -184,11 +176,7 @@ fn from_histogram(report: &SweepReport) -> Vec<Bin> {
 
 /// Renders a note on how to get the charts that need `--detail`.
 pub fn without_detail(report: &SweepReport) -> Markup {
-    let path = if report.scenario_path.is_empty() {
-        format!("{}.json", report.scenario)
-    } else {
-        report.scenario_path.clone()
-    };
+    let path = scenario_file(&report.scenario_path, &report.scenario);
     markup!(
         "<section>\n<h2>Unavailability, and redirects over time</h2>\n<p class=\"note\">This \
          report has neither the distribution of outages nor the times of redirects. To get \
@@ -232,12 +220,7 @@ fn worst_seed(row: &HeatRow) -> &str {
 
 /// Renders the heat map of redirects by seed and time.
 pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
-    let section = |body: Markup| {
-        markup!(
-            "<section>\n<h2>Redirects over time</h2>\n{}</section>\n",
-            body
-        )
-    };
+    let section = |body: Markup| html::section("Redirects over time", &body);
     let any = map
         .rows
         .iter()
@@ -343,8 +326,8 @@ fn rows_as_table(report: &SweepReport, map: &HeatMap) -> Table {
         };
         table.row(vec![
             Cell::number(&row.from, seed(&row.from) as f64),
-            Cell::number(&grouped(row.runs), row.runs as f64),
-            Cell::number(&grouped(sum), sum as f64),
+            Cell::count(row.runs),
+            Cell::count(sum),
             Cell::text(&when),
             Cell::text(&most),
             Cell::html(command(&replay_line(report, worst_seed(row)))),

@@ -1,11 +1,12 @@
 //! The section of a sweep's page that lists the metrics in which flagged and clean runs differ.
 
-use rebound_batch::compare::{Metric, MetricUnit};
+use rebound_batch::compare::Metric;
 use rebound_sim::results::{FigureContrast, SweepReport};
 
 use crate::render::html::{Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
-use crate::render::text::format::{grouped, short_span};
+use crate::render::text::comparison::rows;
+use crate::render::text::format::grouped;
 
 /// The minimum z-score of a difference. Over all metrics, fewer than 1 in 100 sweeps reach it by
 /// chance.
@@ -82,7 +83,7 @@ fn note(report: &SweepReport) -> Markup {
         "<p class=\"note\">This compares {}, but not what the checks count. A difference shows \
          correlation, not cause.{}</p>\n",
         compared.join(", "),
-        cause.unwrap_or_default()
+        cause
     )
 }
 
@@ -129,11 +130,7 @@ const fn is_checked(metric: Metric) -> bool {
 }
 
 fn median(metric: Metric, value: u64) -> Cell {
-    let shown = match metric.unit() {
-        MetricUnit::Runs | MetricUnit::Count => grouped(value),
-        MetricUnit::Nanos => short_span(value),
-    };
-    Cell::number(&shown, value as f64)
+    Cell::number(&rows::value(metric.unit(), value), value as f64)
 }
 
 /// Describes an effect size.

@@ -8,7 +8,6 @@ use rebound_batch::baseline::TrackedFinding;
 use rebound_sim::results::SweepReport;
 
 use super::{assets, baseline};
-use crate::render::html::Page;
 pub use summary::verdict;
 
 /// Renders the page.
@@ -34,12 +33,6 @@ pub fn page(report: &SweepReport, since: &[TrackedFinding]) -> String {
         spread,
     ];
     let map = report.detail.as_ref().map(|detail| &detail.redirects);
-    Page {
-        title: &summary::title(report),
-        body: body.into_iter().collect(),
-        data: map.and_then(|map| charts::map_data(report, map)),
-        styles: assets::STYLES,
-        scripts: assets::SCRIPTS,
-    }
-    .render()
+    let data = map.and_then(|map| charts::map_data(report, map));
+    assets::page(&summary::title(report), body, data)
 }

@@ -4,7 +4,7 @@ use rebound_sim::results::{SeedList, SweepReport, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
-use crate::render::text::format::{Figures, grouped, share, unvalidated};
+use crate::render::text::format::{Figures, grouped, not_judged, seed_list, share, unvalidated};
 use crate::render::text::summary::{Opening, step_count};
 
 /// Returns the page title.
@@ -78,10 +78,7 @@ pub fn facts(report: &SweepReport) -> Markup {
             .map(|step| ("step", text(step_count(step)))),
     );
     if let Some(real) = &report.real_servers {
-        facts.push((
-            "not judged",
-            text(crate::render::text::format::not_judged(real)),
-        ));
+        facts.push(("not judged", text(not_judged(real))));
     }
     if let Some(what) = &report.not_compared {
         facts.push(("from source", text(unvalidated(what))));
@@ -91,6 +88,7 @@ pub fn facts(report: &SweepReport) -> Markup {
 
 /// Renders the findings by check, ordered by the number of runs affected.
 pub fn findings(report: &SweepReport) -> Markup {
+    const TITLE: &str = "Findings by check";
     let mut checks: Vec<(&String, u64)> = report
         .findings
         .iter()
@@ -102,9 +100,7 @@ pub fn findings(report: &SweepReport) -> Markup {
         .collect();
     checks.sort_by(|a, b| b.1.cmp(&a.1).then(a.0.cmp(b.0)));
     if checks.is_empty() {
-        return markup!(
-            "<section>\n<h2>Findings by check</h2>\n<p>No check found anything.</p>\n</section>\n"
-        );
+        return html::section(TITLE, &markup!("<p>No check found anything.</p>\n"));
     }
     let mut table = Table::new("Findings of each check in all runs")
         .text("Check")
@@ -130,18 +126,15 @@ pub fn findings(report: &SweepReport) -> Markup {
         };
         table.row(vec![
             Cell::text(check),
-            Cell::number(&grouped(seeds), seeds as f64),
+            Cell::count(seeds),
             Cell::number(&share(seeds, runs), seeds as f64).bar(part(seeds, runs)),
-            Cell::number(&grouped(found), found as f64),
+            Cell::count(found),
             Cell::text(&causes.join(", ")),
             seed_cell(first),
             Cell::html(story),
         ]);
     }
-    markup!(
-        "<section>\n<h2>Findings by check</h2>\n{}</section>\n",
-        table.render()
-    )
+    html::section(TITLE, &table.render())
 }
 
 /// Renders the seeds with the longest chains, and the lowest flagged and inconclusive seeds.
@@ -159,8 +152,7 @@ pub fn worst(report: &SweepReport) -> Markup {
         for seed in &report.worst_seeds {
             table.row(vec![
                 seed_cell(&seed.seed),
-                Cell::number(&grouped(seed.max_chain), seed.max_chain as f64)
-                    .bar(part(seed.max_chain, most.unwrap_or(0))),
+                Cell::count(seed.max_chain).bar(part(seed.max_chain, most.unwrap_or(0))),
                 Cell::html(command(&replay_line(report, &seed.seed))),
             ]);
         }
@@ -176,17 +168,11 @@ fn lowest(what: &str, seeds: &SeedList) -> Markup {
     if seeds.count == 0 {
         return markup!("<p>No run was {}.</p>\n", what);
     }
-    let left = seeds.count.saturating_sub(seeds.first.len() as u64);
-    let more = if left > 0 {
-        format!(" and {} more", grouped(left))
-    } else {
-        String::new()
-    };
+    let listed = seed_list(seeds);
     markup!(
-        "<p>Seeds of {} runs, the lowest first: {}{}.</p>\n",
+        "<p>Seeds of {} runs, the lowest first: {}.</p>\n",
         what,
-        seeds.first.join(", "),
-        more
+        listed
     )
 }
 

@@ -43,11 +43,7 @@ pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         let found = scenario.behaviours.iter();
         let found = found.map(|one| one.findings.get(check));
         let runs = found.map(|found| found.map_or(0, |found| found.runs));
-        ComparisonRow {
-            label: check.to_owned(),
-            cells: runs.map(grouped).collect(),
-            values: Vec::new(),
-        }
+        ComparisonRow::new(check.to_owned(), MetricUnit::Count, runs)
     };
     checks(scenario).into_iter().map(row).collect()
 }

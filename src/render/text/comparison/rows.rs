@@ -1,5 +1,7 @@
 //! The rows of a comparison's tables, independent of the output format.
 
+use std::collections::BTreeSet;
+
 use rebound_batch::compare::{
     BehaviourColumn, MeanDifference, Metric, MetricUnit, ScenarioComparison, Spread,
 };
@@ -14,6 +16,22 @@ pub struct ComparisonRow {
     pub cells: Vec<String>,
     /// The numeric value of each cell. Empty if the cells are not single values.
     pub values: Vec<f64>,
+}
+
+impl ComparisonRow {
+    /// Creates a row with one of `numbers` in each column.
+    pub fn new(
+        label: String,
+        unit: MetricUnit,
+        numbers: impl Iterator<Item = u64>,
+    ) -> ComparisonRow {
+        let (cells, values) = numbers.map(|n| (value(unit, n), n as f64)).unzip();
+        ComparisonRow {
+            label,
+            cells,
+            values,
+        }
+    }
 }
 
 /// The statistics shown for a metric.
@@ -127,12 +145,9 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
             ("p50", (|spread| spread.p50) as fn(Spread) -> u64),
             ("p99", |spread| spread.p99),
         ] {
-            let outages = || columns.iter().map(|column| pick(of(column)));
-            rows.push(ComparisonRow {
-                label: format!("a client's {kind} outage, {statistic}"),
-                cells: outages().map(|ns| value(MetricUnit::Nanos, ns)).collect(),
-                values: outages().map(|ns| ns as f64).collect(),
-            });
+            let label = format!("a client's {kind} outage, {statistic}");
+            let outages = columns.iter().map(|column| pick(of(column)));
+            rows.push(ComparisonRow::new(label, MetricUnit::Nanos, outages));
         }
     }
     rows
@@ -174,12 +189,9 @@ fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
                 String::new()
             };
             for (statistic, pick) in latencies.into_iter().chain(several.then_some(outage)) {
-                let values = || all().map(|service| pick(&service));
-                rows.push(ComparisonRow {
-                    label: format!("{prefix}{kind} {statistic}"),
-                    cells: values().map(|ns| value(MetricUnit::Nanos, ns)).collect(),
-                    values: values().map(|ns| ns as f64).collect(),
-                });
+                let label = format!("{prefix}{kind} {statistic}");
+                let values = all().map(|service| pick(&service));
+                rows.push(ComparisonRow::new(label, MetricUnit::Nanos, values));
             }
         }
     }
@@ -188,60 +200,52 @@ fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
 
 /// Returns a row for each error code.
 fn errors(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
-    let mut codes: Vec<&String> = columns.iter().flat_map(|c| c.errors.keys()).collect();
-    codes.sort_unstable();
-    codes.dedup();
-    codes
-        .into_iter()
-        .map(|code| {
-            let counts = || {
-                columns
-                    .iter()
-                    .map(|column| column.errors.get(code).copied().unwrap_or(0))
-            };
-            ComparisonRow {
-                label: format!("{code} errors, all runs"),
-                cells: counts().map(grouped).collect(),
-                values: counts().map(|count| count as f64).collect(),
-            }
-        })
-        .collect()
+    let codes: BTreeSet<&String> = columns.iter().flat_map(|c| c.errors.keys()).collect();
+    let row = |code: &String| {
+        let count = |column: &BehaviourColumn| column.errors.get(code).copied().unwrap_or(0);
+        let label = format!("{code} errors, all runs");
+        ComparisonRow::new(label, MetricUnit::Count, columns.iter().map(count))
+    };
+    codes.into_iter().map(row).collect()
 }
 
 /// Returns each behaviour's difference from the baseline, for the metrics in which any differs.
 pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let others = scenario.behaviours.get(1..).unwrap_or_default();
-    let of = |column: &BehaviourColumn, metric: Metric| {
-        let all = column.against_first.as_ref()?;
-        all.get(metric.name()).copied()
-    };
-    Metric::ALL
-        .into_iter()
-        .filter(|metric| {
-            let matters = |d: MeanDifference| d.low != 0.0 || d.high != 0.0 || d.mean != 0.0;
-            others.iter().any(|c| of(c, *metric).is_some_and(matters))
-        })
-        .map(|metric| ComparisonRow {
+    let row = |metric: Metric| {
+        let cell = |column: &BehaviourColumn| {
+            against_first(column, metric).map_or_else(String::new, |d| difference(metric, d))
+        };
+        ComparisonRow {
             label: metric.words().to_owned(),
-            cells: others
-                .iter()
-                .map(|column| {
-                    of(column, metric).map_or_else(String::new, |d| difference(metric, d))
-                })
-                .collect(),
+            cells: others.iter().map(cell).collect(),
             values: Vec::new(),
-        })
-        .collect()
+        }
+    };
+    differing_metrics(others).into_iter().map(row).collect()
+}
+
+/// Returns the difference of a column from the first one in `metric`, if the report has it.
+pub fn against_first(column: &BehaviourColumn, metric: Metric) -> Option<MeanDifference> {
+    column.against_first.as_ref()?.get(metric.name()).copied()
+}
+
+/// Returns the metrics in which any of `others` differs from the first column.
+pub fn differing_metrics(others: &[BehaviourColumn]) -> Vec<Metric> {
+    let differs = |metric: &Metric| {
+        let mut all = others.iter().filter_map(|it| against_first(it, *metric));
+        all.any(|d| d.mean != 0.0 || d.low != 0.0 || d.high != 0.0)
+    };
+    Metric::ALL.into_iter().filter(differs).collect()
 }
 
 /// Formats a signed difference in the unit of `metric`.
 pub fn change(metric: Metric, value: f64) -> String {
+    let sign = if value < 0.0 { "-" } else { "+" };
     match metric.unit() {
         MetricUnit::Runs => format!("{:+.1}%", value * 100.0),
-        MetricUnit::Count => signed(value),
-        MetricUnit::Nanos => {
-            let sign = if value < 0.0 { "-" } else { "+" };
-            format!("{sign}{}", short_span(value.abs().round() as u64))
+        unit @ (MetricUnit::Count | MetricUnit::Nanos) => {
+            format!("{sign}{}", mean(unit, value.abs()))
         }
     }
 }
@@ -255,11 +259,6 @@ pub fn difference(metric: Metric, MeanDifference { mean, low, high }: MeanDiffer
     } else {
         format!("{} [{}, {}]", text(mean), text(low), text(high))
     }
-}
-
-fn signed(value: f64) -> String {
-    let sign = if value < 0.0 { "-" } else { "+" };
-    format!("{sign}{}", significant(value.abs()))
 }
 
 fn mean(unit: MetricUnit, mean: f64) -> String {
@@ -280,7 +279,7 @@ fn significant(value: f64) -> String {
     }
 }
 
-fn value(unit: MetricUnit, value: u64) -> String {
+pub fn value(unit: MetricUnit, value: u64) -> String {
     match unit {
         MetricUnit::Runs | MetricUnit::Count => grouped(value),
         MetricUnit::Nanos => short_span(value),

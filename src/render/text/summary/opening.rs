@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BudgetStop, Cause, CheckId, ClientCounts, CommandCounts, Finding, GroupReport, RunReport,
-    StepOutcome, StepReport, StepSummary, SweepReport, WriteCounts,
+    BudgetStop, Cause, CheckId, ClientCounts, Finding, GroupReport, RunReport, StepOutcome,
+    StepReport, StepSummary, SweepReport,
 };
 
-use crate::render::text::format::{count, counts, grouped, share, short_span};
+use crate::render::text::format::{Figures, count, counts, grouped, share, short_span};
 
 /// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
@@ -37,13 +37,9 @@ impl Opening {
         }
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
         let totals = ImpactTotals {
-            clients: &report.clients,
-            commands: &report.commands,
-            writes: &report.writes,
-            errors: &report.errors,
+            figures: Figures::of_run(report),
             groups: &report.groups,
             findings: &report.findings_total,
-            max_chain: report.hops.max_chain,
             longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
@@ -81,13 +77,9 @@ impl Opening {
         );
         caveats.extend(steps.iter().take(EXPLAINED_STEPS).map(|it| step_count(it)));
         let totals = ImpactTotals {
-            clients: &report.clients,
-            commands: &report.commands,
-            writes: &report.writes,
-            errors: &report.errors,
+            figures: Figures::of_sweep(report),
             groups: &report.groups,
             findings: &report.findings,
-            max_chain: report.hops.max_chain,
             longest_chain: None,
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
@@ -193,15 +185,11 @@ pub fn step_count(step: &StepSummary) -> String {
     )
 }
 
-/// The figures that a run and a sweep have in common.
+/// The results of a run or a sweep from which its impact is described.
 struct ImpactTotals<'a> {
-    clients: &'a ClientCounts,
-    commands: &'a CommandCounts,
-    writes: &'a WriteCounts,
-    errors: &'a BTreeMap<String, u64>,
+    figures: Figures<'a>,
     groups: &'a [GroupReport],
     findings: &'a BTreeMap<String, u64>,
-    max_chain: u64,
     /// The finding with the most redirects.
     longest_chain: Option<&'a Finding>,
     checks_off: &'a [CheckId],
@@ -211,10 +199,11 @@ struct ImpactTotals<'a> {
 
 impl ImpactTotals<'_> {
     fn impact(&self) -> String {
-        if self.clients.total == 0 {
+        let (commands, writes) = (self.figures.commands, self.figures.writes);
+        if self.figures.clients.total == 0 {
             return "The scenario has no clients, so only the servers were checked.".to_owned();
         }
-        if self.commands.issued == 0 {
+        if commands.issued == 0 {
             return "The clients issued no commands.".to_owned();
         }
         let found = |check: CheckId| self.findings.get(check.name()).copied().unwrap_or(0);
@@ -224,14 +213,13 @@ impl ImpactTotals<'_> {
         let passive = |number: u64, noun: &str, rest: &str| {
             counted(number, noun, &format!("{} {rest}", were(number)))
         };
-        let failed = format!("failed ({})", counts(self.errors));
+        let failed = format!("failed ({})", counts(self.figures.errors));
         let sentences = [
-            passive(self.writes.lost, "acknowledged write", "lost"),
-            passive(self.writes.duplicated, "write", "executed twice"),
+            passive(writes.lost, "acknowledged write", "lost"),
+            passive(writes.duplicated, "write", "executed twice"),
             self.bounced(),
-            counted(self.commands.failed, "command", &failed),
-            counted(self.commands.unfinished, "command", "never finished")
-                .filter(|_| self.is_complete),
+            counted(commands.failed, "command", &failed),
+            counted(commands.unfinished, "command", "never finished").filter(|_| self.is_complete),
             counted(
                 found(CheckId::LostMessage),
                 "subscription",
@@ -243,7 +231,7 @@ impl ImpactTotals<'_> {
         let mut sentences: Vec<String> = sentences.into_iter().flatten().collect();
         if sentences.is_empty() {
             sentences.extend(passive(
-                self.commands.served,
+                commands.served,
                 "command",
                 "served without an error",
             ));
@@ -255,14 +243,14 @@ impl ImpactTotals<'_> {
             .is_some_and(|real| real.not_judged.contains(&CheckId::LostWrite))
         {
             sentences.push("Lost writes cannot be judged.".to_owned());
-        } else if self.writes.lost == 0 && self.is_complete {
+        } else if writes.lost == 0 && self.is_complete {
             sentences.push("No writes lost.".to_owned());
         }
         sentences.join(" ")
     }
 
     fn bounced(&self) -> Option<String> {
-        let ClientCounts { flagged, total } = *self.clients;
+        let ClientCounts { flagged, total } = *self.figures.clients;
         if flagged == 0 {
             return None;
         }
@@ -286,7 +274,7 @@ impl ImpactTotals<'_> {
             grouped(flagged),
             count(total, "client"),
             were(flagged),
-            count(self.max_chain, "redirect")
+            count(self.figures.hops.max_chain, "redirect")
         ))
     }
 
@@ -294,20 +282,13 @@ impl ImpactTotals<'_> {
         let longest = |of: fn(&GroupReport) -> u64| self.groups.iter().map(of).max().unwrap_or(0);
         let writes = longest(|group| group.writes.longest_outage_ns);
         let reads = longest(|group| group.reads.longest_outage_ns);
+        let (write_span, read_span) = (short_span(writes), short_span(reads));
         match (writes, reads) {
             (0, 0) => None,
-            (_, 0) => Some(format!(
-                "Writes were unavailable for up to {}.",
-                short_span(writes)
-            )),
-            (0, _) => Some(format!(
-                "Reads were unavailable for up to {}.",
-                short_span(reads)
-            )),
+            (_, 0) => Some(format!("Writes were unavailable for up to {write_span}.")),
+            (0, _) => Some(format!("Reads were unavailable for up to {read_span}.")),
             (_, _) => Some(format!(
-                "Writes were unavailable for up to {}, reads for up to {}.",
-                short_span(writes),
-                short_span(reads)
+                "Writes were unavailable for up to {write_span}, reads for up to {read_span}."
             )),
         }
     }
