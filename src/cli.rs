@@ -29,14 +29,14 @@ pub struct Cli {
     #[command(flatten)]
     pub global: GlobalOptions,
     #[command(subcommand)]
-    pub command: Command,
+    pub command: CliCommand,
     #[arg(skip)]
     command_name: String,
 }
 
 /// A subcommand with its arguments.
 #[derive(Subcommand)]
-pub enum Command {
+pub enum CliCommand {
     /// Run a scenario once and explain its findings
     Run(run::Arguments),
     /// Run a scenario over a range of seeds
@@ -91,7 +91,7 @@ impl Cli {
             OutputFormat::Mermaid => "mermaid",
             OutputFormat::Svg => "svg",
         };
-        if matches!(self.command, Command::Replay(_)) {
+        if matches!(self.command, CliCommand::Replay(_)) {
             return Ok(());
         }
         Err(Failure::usage(format!(

@@ -14,7 +14,7 @@ mod render;
 
 use std::process::ExitCode;
 
-use cli::Command;
+use cli::CliCommand;
 use exit::{Exit, Failure};
 use output::{Output, print_message};
 
@@ -53,30 +53,30 @@ fn main() -> ExitCode {
     }
 }
 
-fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
+fn dispatch(command: CliCommand, out: &mut Output) -> Result<Exit, Failure> {
     match command {
-        Command::Run(arguments) => commands::run::run(&arguments, out),
-        Command::Sweep(arguments) => commands::sweep::run(&arguments, out),
-        Command::Replay(arguments) => commands::replay::run(&arguments, out),
-        Command::Cause(arguments) => commands::cause::run(&arguments, out),
-        Command::Shrink(arguments) => commands::shrink::run(&arguments, out),
-        Command::Explore(arguments) => commands::explore::run(&arguments, out),
-        Command::Tui(arguments) => commands::tui::run(&arguments, out),
-        Command::Compare(arguments) => commands::compare::run(&arguments, out),
-        Command::Merge(arguments) => commands::merge::run(&arguments, out),
-        Command::Bisect(arguments) => commands::bisect::run(&arguments, out),
-        Command::Mutate(arguments) => commands::mutate::run(&arguments, out),
-        Command::Man(arguments) => commands::man::run(&arguments, cli::command(), out),
-        Command::Serve(arguments) => commands::serve::run(&arguments, out),
-        Command::Conform(arguments) => commands::conform::run(&arguments, out),
-        Command::Report(arguments) => commands::report::run(&arguments, out),
-        Command::Check(arguments) => commands::check::run(&arguments, out),
-        Command::CheckHistory(arguments) => commands::check_history::run(&arguments, out),
-        Command::Scenarios(arguments) => commands::scenarios::run(&arguments, out),
-        Command::Behaviours(arguments) => commands::behaviours::run(&arguments, out),
-        Command::Policies(arguments) => commands::policies::run(&arguments, out),
-        Command::Schema(arguments) => commands::schema::run(&arguments, out),
-        Command::Completions(arguments) => {
+        CliCommand::Run(arguments) => commands::run::run(&arguments, out),
+        CliCommand::Sweep(arguments) => commands::sweep::run(&arguments, out),
+        CliCommand::Replay(arguments) => commands::replay::run(&arguments, out),
+        CliCommand::Cause(arguments) => commands::cause::run(&arguments, out),
+        CliCommand::Shrink(arguments) => commands::shrink::run(&arguments, out),
+        CliCommand::Explore(arguments) => commands::explore::run(&arguments, out),
+        CliCommand::Tui(arguments) => commands::tui::run(&arguments, out),
+        CliCommand::Compare(arguments) => commands::compare::run(&arguments, out),
+        CliCommand::Merge(arguments) => commands::merge::run(&arguments, out),
+        CliCommand::Bisect(arguments) => commands::bisect::run(&arguments, out),
+        CliCommand::Mutate(arguments) => commands::mutate::run(&arguments, out),
+        CliCommand::Man(arguments) => commands::man::run(&arguments, cli::command(), out),
+        CliCommand::Serve(arguments) => commands::serve::run(&arguments, out),
+        CliCommand::Conform(arguments) => commands::conform::run(&arguments, out),
+        CliCommand::Report(arguments) => commands::report::run(&arguments, out),
+        CliCommand::Check(arguments) => commands::check::run(&arguments, out),
+        CliCommand::CheckHistory(arguments) => commands::check_history::run(&arguments, out),
+        CliCommand::Scenarios(arguments) => commands::scenarios::run(&arguments, out),
+        CliCommand::Behaviours(arguments) => commands::behaviours::run(&arguments, out),
+        CliCommand::Policies(arguments) => commands::policies::run(&arguments, out),
+        CliCommand::Schema(arguments) => commands::schema::run(&arguments, out),
+        CliCommand::Completions(arguments) => {
             commands::completions::run(&arguments, cli::command(), out)
         }
     }

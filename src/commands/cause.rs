@@ -12,8 +12,8 @@ use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::text::format::{instant, row, wrap};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
-use crate::render::text::table::TextTable;
 
 /// Arguments of `rebound cause`.
 #[derive(Args)]
@@ -99,7 +99,7 @@ fn curve(report: &CauseReport) -> String {
         "\nrandom continuations that reproduce it, out of {}\n",
         report.futures
     );
-    let mut table = TextTable::new(2, [Left, Right, Left]).min_widths(&[14, 3]);
+    let mut table = AlignedTable::new(2, [Left, Right, Left]).min_widths(&[14, 3]);
     let mut last: Option<u64> = None;
     for (index, point) in report.curve.iter().enumerate() {
         // The sample is small, so skip points that do not differ significantly from their

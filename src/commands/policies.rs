@@ -10,8 +10,8 @@ use serde_json::Value;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{faint, name_with_aliases, wrap};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
-use crate::render::text::table::TextTable;
 
 /// Arguments of `rebound policies`.
 #[derive(Args)]
@@ -161,7 +161,7 @@ fn description(out: &Output, preset: &Preset) -> String {
 fn detail(out: &Output, preset: &Preset) -> String {
     let mut text = description(out, preset);
     text.push('\n');
-    let mut table = TextTable::new(2, [Left, Left]);
+    let mut table = AlignedTable::new(2, [Left, Left]);
     for PresetParameter {
         name,
         value,

@@ -10,8 +10,8 @@ use crate::exit::{Exit, Failure};
 use crate::library::BuiltIn;
 use crate::output::{Output, Style};
 use crate::render::text::format::wrap;
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
-use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// Arguments of `rebound scenarios`.
@@ -179,7 +179,7 @@ fn render(list: &ScenarioList, out: &Output) -> String {
         let name_width = names.max().unwrap_or(0);
         // Two columns of indentation, two after the name, and one for an ellipsis.
         let summary_width = width::table().saturating_sub(name_width + 5);
-        let mut table = TextTable::new(2, [Left, Left]);
+        let mut table = AlignedTable::new(2, [Left, Left]);
         for entry in group {
             let summary = truncate(first_sentence(&entry.description), summary_width);
             table.push([entry.name, &*summary]);

@@ -17,8 +17,8 @@ use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::text::format::{faint, name_with_aliases, wrap};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
-use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// Arguments of `rebound behaviours`.
@@ -197,7 +197,7 @@ fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
         }
     }
     let section =
-        |heading: &str, mut table: TextTable, rules: &[VersionRule], columns: &[&Behaviour]| {
+        |heading: &str, mut table: AlignedTable, rules: &[VersionRule], columns: &[&Behaviour]| {
             push_rules(&mut table, rules, columns);
             format!(
                 "{}\n{}",
@@ -230,13 +230,13 @@ fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
 }
 
 /// Returns a table with a header that names each behaviour.
-fn new_table(behaviours: &[&Behaviour]) -> TextTable {
-    let mut table = TextTable::new(0, repeat_n(Left, 1 + behaviours.len()));
+fn new_table(behaviours: &[&Behaviour]) -> AlignedTable {
+    let mut table = AlignedTable::new(0, repeat_n(Left, 1 + behaviours.len()));
     table.push(once("").chain(behaviours.iter().map(|b| b.name)));
     table
 }
 
-fn push_rules(table: &mut TextTable, rules: &[VersionRule], behaviours: &[&Behaviour]) {
+fn push_rules(table: &mut AlignedTable, rules: &[VersionRule], behaviours: &[&Behaviour]) {
     for rule in rules {
         table.push(once(rule.label).chain(behaviours.iter().map(|b| rule.display(b))));
     }
@@ -255,7 +255,7 @@ fn detail(out: &Output, behaviour: &Behaviour) -> String {
         text.push_str(&format!("  {}. {}\n", index + 1, gate.name()));
     }
     let list = |groups: &[&[VersionRule]]| {
-        let mut table = TextTable::new(2, [Left, Left]);
+        let mut table = AlignedTable::new(2, [Left, Left]);
         for rules in groups {
             push_rules(&mut table, rules, &[behaviour]);
         }

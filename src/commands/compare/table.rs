@@ -11,8 +11,8 @@ use crate::render::ci::markdown::escape;
 use crate::render::text::comparison::conclusion::{flagged_by, sentences};
 use crate::render::text::comparison::rows::{ComparisonRow, differences, figures};
 use crate::render::text::format::{grouped, share, wrap};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
-use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// Returns the footnote to the table of differences.
@@ -131,7 +131,7 @@ pub(super) fn text_table(
     rows: &[ComparisonRow],
 ) -> String {
     let columns = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
-    let mut table = TextTable::new(2, once(Left).chain(repeat_n(Right, columns)));
+    let mut table = AlignedTable::new(2, once(Left).chain(repeat_n(Right, columns)));
     table.push(once(corner).chain(names.iter().copied()));
     for row in rows {
         table.push(once(&row.label).chain(&row.cells));

@@ -18,7 +18,7 @@ use crate::arguments::{SeededRunArguments, WindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure, check_identical};
 use crate::output::{Output, OutputFormat};
-use crate::render::diagram::{self, AffectedClient, DiagramOptions};
+use crate::render::diagram::{self, AffectedClientTracker, DiagramOptions};
 use crate::render::text::format::{count, wrap};
 
 /// Arguments of `rebound replay`.
@@ -126,7 +126,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             Ok(compare(printed)?)
         });
     }
-    let mut troubled = AffectedClient::default();
+    let mut troubled = AffectedClientTracker::default();
     let report = out.with_spinner(&case.title(), || case.run(&mut troubled))?;
     if arguments.state {
         if drawn {

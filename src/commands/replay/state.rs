@@ -11,8 +11,8 @@ use rebound_view::{ClientState, NodeState, RunState, StateReport, StoryFilter};
 use crate::exit::{Failure, check_identical};
 use crate::output::{Output, Style};
 use crate::render::text::format::{client_totals, count, grouped, instant};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
-use crate::render::text::table::TextTable;
 use rebound_batch::verify::RunSpec;
 
 /// Repeats the run and prints its state just before `filter.until`, for the nodes and clients that
@@ -87,7 +87,7 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
         .clients
         .iter()
         .partition(|client| !all || flagged.contains(&*client.client));
-    let mut table = TextTable::new(0, [Left, Left]);
+    let mut table = AlignedTable::new(0, [Left, Left]);
     for node in &state.nodes {
         let state = match node_style(node) {
             Some(style) => out.paint(style, &node.to_string()),

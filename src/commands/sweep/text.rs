@@ -19,8 +19,8 @@ use crate::render::text::format::{
 };
 use crate::render::text::summary::warnings::{self, Versions};
 use crate::render::text::summary::{Opening, paragraph};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
-use crate::render::text::table::TextTable;
 use crate::render::text::{baseline, latency, width};
 
 /// Returns the whole text. For a flagged sweep, the last line is a replay command.
@@ -208,7 +208,7 @@ pub fn worst(report: &SweepReport) -> Option<String> {
 
 fn findings(out: &Output, report: &SweepReport) -> String {
     let mut table =
-        TextTable::new(2, [Left, Right, Right, Right, Left]).min_widths(&[18, 6, 6, 10]);
+        AlignedTable::new(2, [Left, Right, Right, Right, Left]).min_widths(&[18, 6, 6, 10]);
     table.push(["check", "seeds", "", "findings", "first seed"]);
     let mut push = |label: &str, seeds, findings, first_seed: &str| {
         let share = share(seeds, report.seeds.done);
@@ -263,7 +263,7 @@ fn longest_chains(report: &SweepReport) -> String {
     let Some(most) = chains.iter().map(|lengths| lengths.seeds).max() else {
         return String::new();
     };
-    let mut table = TextTable::new(2, [Right; 3]).min_widths(&[0, 0, 6]);
+    let mut table = AlignedTable::new(2, [Right; 3]).min_widths(&[0, 0, 6]);
     table.push(["redirects", "seeds"]);
     for lengths in chains {
         table.push([

@@ -16,8 +16,8 @@ use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 use super::json_path;
 use super::location::SourceLocation;
 use crate::render::text::format::{affected_suffix, grouped, instant};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
-use crate::render::text::table::TextTable;
 
 /// A run that reproduces a problem.
 #[derive(Clone, Debug)]
@@ -306,7 +306,7 @@ impl Explanation {
 
     /// Returns one aligned line for each step.
     pub fn lines(&self) -> Vec<String> {
-        let mut table = TextTable::new(0, [Right, Left, Left]).min_widths(&[12]);
+        let mut table = AlignedTable::new(0, [Right, Left, Left]).min_widths(&[12]);
         for step in &self.steps {
             table.push([&instant(step.at_ns), &step.who, &step.words]);
         }

@@ -30,7 +30,7 @@ pub struct SarifLog {
 struct SarifRun {
     tool: Tool,
     automation_details: Automation,
-    invocations: [Invocation; 1],
+    invocations: [SarifInvocation; 1],
     column_kind: &'static str,
     results: Vec<SarifResult>,
     #[serde(skip_serializing_if = "Map::is_empty")]
@@ -88,7 +88,7 @@ struct Automation {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Invocation {
+struct SarifInvocation {
     execution_successful: bool,
 }
 
@@ -141,7 +141,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
             automation_details: Automation {
                 id: format!("{}/", escape(&ci_report.series)),
             },
-            invocations: [Invocation {
+            invocations: [SarifInvocation {
                 execution_successful: !ci_report.cases.iter().any(broken),
             }],
             column_kind: "unicodeCodePoints",

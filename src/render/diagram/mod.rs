@@ -111,12 +111,12 @@ fn omitted_rows_note(diagram: &Diagram) -> Option<String> {
 
 /// A sink that picks a client to show when no client has a finding.
 #[derive(Default)]
-pub struct AffectedClient {
+pub struct AffectedClientTracker {
     redirected: Option<ClientId>,
     held: Option<HostId>,
 }
 
-impl AffectedClient {
+impl AffectedClientTracker {
     /// Returns the first client that was redirected, or else the first that was postponed.
     pub fn client(&self, case: &RunSpec) -> Option<ClientId> {
         let held = self.held.and_then(|host| case.plan.client_at(host));
@@ -124,7 +124,7 @@ impl AffectedClient {
     }
 }
 
-impl Sink for AffectedClient {
+impl Sink for AffectedClientTracker {
     fn record(&mut self, record: &Record) {
         if let Event::Client(client, ClientEvent::Hop { .. }) = record.event {
             self.redirected.get_or_insert(client);

@@ -3,13 +3,13 @@
 use rebound_sim::results::{GroupReport, ServiceReport};
 
 use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
+use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
-use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// Returns a table with rows for each group's reads and writes, omitting those without commands.
 pub fn table(groups: &[GroupReport]) -> String {
-    let mut table = TextTable::new(2, [Left, Right, Right, Right, Right, Right, Right, Left]);
+    let mut table = AlignedTable::new(2, [Left, Right, Right, Right, Right, Right, Right, Left]);
     table.push(["", "commands", "p50", "p99", "p99.9", "max", "outage"]);
     let mut is_empty = true;
     for group in groups {

@@ -26,18 +26,18 @@ impl TextAlign {
 }
 
 /// A table in which each column is as wide as its widest cell.
-pub struct TextTable {
+pub struct AlignedTable {
     indent: usize,
     aligns: Vec<TextAlign>,
     widths: Vec<usize>,
     rows: Vec<Vec<String>>,
 }
 
-impl TextTable {
+impl AlignedTable {
     /// Creates an empty table with one column for each of `aligns`.
-    pub fn new(indent: usize, aligns: impl IntoIterator<Item = TextAlign>) -> TextTable {
+    pub fn new(indent: usize, aligns: impl IntoIterator<Item = TextAlign>) -> AlignedTable {
         let aligns: Vec<TextAlign> = aligns.into_iter().collect();
-        TextTable {
+        AlignedTable {
             indent,
             widths: vec![0; aligns.len()],
             aligns,
@@ -46,7 +46,7 @@ impl TextTable {
     }
 
     /// Sets the minimum widths of the first columns. Call this before adding rows.
-    pub fn min_widths(mut self, widths: &[usize]) -> TextTable {
+    pub fn min_widths(mut self, widths: &[usize]) -> AlignedTable {
         self.widths[..widths.len()].copy_from_slice(widths);
         self
     }
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn cells_are_measured_in_terminal_columns() {
-        let mut table = TextTable::new(1, [TextAlign::Left, TextAlign::Right]);
+        let mut table = AlignedTable::new(1, [TextAlign::Left, TextAlign::Right]);
         table.push(["節点", "1"]);
         table.push(["\x1b[1ma\x1b[0m", "100"]);
         table.push(["b"]);

@@ -3,8 +3,8 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientId;
 
-use super::breakpoints::{Breakpoint, BreakpointList};
-use super::cursor::{Cursor, CursorPosition, SeekDirection};
+use super::breakpoints::{BreakpointList, TraceBreakpoint};
+use super::cursor::{CursorPosition, RecordCursor, SeekDirection};
 use super::findings::LocatedFinding;
 use super::keys::{KEYS, KeyAction, PromptEdit, Zoom};
 use super::overview::{LEGEND, TimeSpan};
@@ -15,7 +15,7 @@ use crate::render::text::format::{count, grouped};
 /// The state of the TUI.
 pub struct App<'a> {
     recording: &'a Recording<'a>,
-    cursor: Cursor,
+    cursor: RecordCursor,
     followed: Option<ClientId>,
     story: Vec<PlacedLine>,
     list_mode: ListMode,
@@ -68,7 +68,7 @@ impl<'a> App<'a> {
     pub fn new(recording: &'a Recording<'a>, client: Option<ClientId>) -> App<'a> {
         let mut app = App {
             recording,
-            cursor: Cursor::new(recording.records().len()),
+            cursor: RecordCursor::new(recording.records().len()),
             followed: client,
             story: recording.story(client),
             list_mode: ListMode::Everything,
@@ -132,7 +132,7 @@ impl<'a> App<'a> {
     }
 
     /// Returns the breakpoints, oldest first.
-    pub fn breakpoints(&self) -> &[Breakpoint] {
+    pub fn breakpoints(&self) -> &[TraceBreakpoint] {
         self.breakpoints.all()
     }
 
@@ -195,7 +195,7 @@ impl<'a> App<'a> {
             KeyAction::Finding(direction) => self.step_finding(direction),
             KeyAction::Choose => self.overlay = Some(Overlay::Findings(self.near_finding())),
             KeyAction::Bounce(direction) => {
-                match Breakpoint::Bounce.next(self.recording, self.position(), direction) {
+                match TraceBreakpoint::Bounce.next(self.recording, self.position(), direction) {
                     Some(position) => self.cursor.go(position),
                     None => self.show_error(format!("no bounce {}", beyond(direction))),
                 }
@@ -313,7 +313,7 @@ impl<'a> App<'a> {
         let names = self.recording.names();
         match question {
             PromptKind::Breakpoint => {
-                let breakpoint = Breakpoint::parse(answer, names)?;
+                let breakpoint = TraceBreakpoint::parse(answer, names)?;
                 let words = breakpoint.words(names);
                 if self.breakpoints.add(breakpoint) {
                     self.show_info(format!(
@@ -450,7 +450,7 @@ impl<'a> App<'a> {
                 self.cursor.go(position);
                 let words = breakpoint.words(self.recording.names());
                 self.show_info(format!("breakpoint {words}"));
-                if let Breakpoint::Client(client) = breakpoint {
+                if let TraceBreakpoint::Client(client) = breakpoint {
                     self.follow(client);
                 }
             }

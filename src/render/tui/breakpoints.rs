@@ -21,7 +21,7 @@ const KINDS: [&str; 8] = [
 
 /// A condition on records at which "continue" stops.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Breakpoint {
+pub enum TraceBreakpoint {
     /// Any record about this client, except message deliveries.
     Client(ClientId),
     /// This gate redirects, postpones or rejects a command.
@@ -40,12 +40,12 @@ pub enum Breakpoint {
     Time(Time),
 }
 
-impl Breakpoint {
+impl TraceBreakpoint {
     /// Parses a breakpoint in one of the [`FORMS`].
     ///
     /// # Errors
     /// Returns a message with the expected syntax, and the nearest name for a misspelled one.
-    pub fn parse(text: &str, names: Names<'_>) -> Result<Breakpoint, String> {
+    pub fn parse(text: &str, names: Names<'_>) -> Result<TraceBreakpoint, String> {
         let mut words = text.split_whitespace();
         let kind = words.next().unwrap_or_default();
         let of = words.next();
@@ -66,17 +66,19 @@ impl Breakpoint {
         match kind {
             "client" => {
                 let name = needed("app/3")?;
-                Ok(Breakpoint::Client(names.client_named(name)?))
+                Ok(TraceBreakpoint::Client(names.client_named(name)?))
             }
-            "gate" => Ok(Breakpoint::Gate(gate_named(needed("StandaloneRedirect")?)?)),
-            "role" => Ok(Breakpoint::Role(node()?)),
-            "failover" => Ok(Breakpoint::Failover(node()?)),
-            "finding" => Ok(Breakpoint::Finding(of.map(check_named).transpose()?)),
-            "bounce" => alone(Breakpoint::Bounce),
-            "fault" => alone(Breakpoint::Fault),
+            "gate" => Ok(TraceBreakpoint::Gate(gate_named(needed(
+                "StandaloneRedirect",
+            )?)?)),
+            "role" => Ok(TraceBreakpoint::Role(node()?)),
+            "failover" => Ok(TraceBreakpoint::Failover(node()?)),
+            "finding" => Ok(TraceBreakpoint::Finding(of.map(check_named).transpose()?)),
+            "bounce" => alone(TraceBreakpoint::Bounce),
+            "fault" => alone(TraceBreakpoint::Fault),
             "time" => {
                 let span = Duration::parse(needed("1.2s")?)?;
-                Ok(Breakpoint::Time(Time(span.as_nanos())))
+                Ok(TraceBreakpoint::Time(Time(span.as_nanos())))
             }
             unknown => Err(no_such("breakpoint", "they", unknown, &KINDS)),
         }
@@ -89,14 +91,14 @@ impl Breakpoint {
             None => kind.to_owned(),
         };
         match self {
-            Breakpoint::Client(client) => with("client", Some(&names.client(client))),
-            Breakpoint::Gate(gate) => with("gate", Some(gate.name())),
-            Breakpoint::Role(node) => with("role", node.map(|node| names.node(node))),
-            Breakpoint::Failover(node) => with("failover", node.map(|node| names.node(node))),
-            Breakpoint::Finding(check) => with("finding", check.map(CheckId::name)),
-            Breakpoint::Bounce => "bounce".to_owned(),
-            Breakpoint::Fault => "fault".to_owned(),
-            Breakpoint::Time(time) => format!("time {time}"),
+            TraceBreakpoint::Client(client) => with("client", Some(&names.client(client))),
+            TraceBreakpoint::Gate(gate) => with("gate", Some(gate.name())),
+            TraceBreakpoint::Role(node) => with("role", node.map(|node| names.node(node))),
+            TraceBreakpoint::Failover(node) => with("failover", node.map(|node| names.node(node))),
+            TraceBreakpoint::Finding(check) => with("finding", check.map(CheckId::name)),
+            TraceBreakpoint::Bounce => "bounce".to_owned(),
+            TraceBreakpoint::Fault => "fault".to_owned(),
+            TraceBreakpoint::Time(time) => format!("time {time}"),
         }
     }
 
@@ -117,8 +119,8 @@ impl Breakpoint {
     fn hit(self, recording: &Recording<'_>, index: CursorPosition, record: &Record) -> bool {
         let of = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
         match (self, record.event) {
-            (Breakpoint::Client(client), _) => recording.concerns(record, client),
-            (Breakpoint::Gate(wanted), Event::Node(_, ServerEvent::Gate { verdict, .. })) => {
+            (TraceBreakpoint::Client(client), _) => recording.concerns(record, client),
+            (TraceBreakpoint::Gate(wanted), Event::Node(_, ServerEvent::Gate { verdict, .. })) => {
                 match verdict {
                     GateVerdict::Passed => false,
                     GateVerdict::Redirected(gate, _)
@@ -126,25 +128,26 @@ impl Breakpoint {
                     | GateVerdict::Rejected(gate, _) => gate == wanted,
                 }
             }
-            (Breakpoint::Role(wanted), Event::Node(node, ServerEvent::Role { .. })) => {
+            (TraceBreakpoint::Role(wanted), Event::Node(node, ServerEvent::Role { .. })) => {
                 of(wanted, node) && recording.changes_role_at(index)
             }
-            (Breakpoint::Failover(wanted), Event::Node(node, ServerEvent::Failover { .. })) => {
-                of(wanted, node)
-            }
-            (Breakpoint::Finding(wanted), _) => recording.findings_at(index).any(|finding| {
+            (
+                TraceBreakpoint::Failover(wanted),
+                Event::Node(node, ServerEvent::Failover { .. }),
+            ) => of(wanted, node),
+            (TraceBreakpoint::Finding(wanted), _) => recording.findings_at(index).any(|finding| {
                 let check = finding.check;
                 wanted.is_none_or(|wanted| wanted == check)
             }),
-            (Breakpoint::Bounce, Event::Client(_, ClientEvent::Hop { bounce, .. })) => bounce,
-            (Breakpoint::Fault, Event::Fault { .. }) => true,
-            (Breakpoint::Time(time), _) => index == recording.at_time(time),
+            (TraceBreakpoint::Bounce, Event::Client(_, ClientEvent::Hop { bounce, .. })) => bounce,
+            (TraceBreakpoint::Fault, Event::Fault { .. }) => true,
+            (TraceBreakpoint::Time(time), _) => index == recording.at_time(time),
             (
-                Breakpoint::Gate(_)
-                | Breakpoint::Role(_)
-                | Breakpoint::Failover(_)
-                | Breakpoint::Bounce
-                | Breakpoint::Fault,
+                TraceBreakpoint::Gate(_)
+                | TraceBreakpoint::Role(_)
+                | TraceBreakpoint::Failover(_)
+                | TraceBreakpoint::Bounce
+                | TraceBreakpoint::Fault,
                 _,
             ) => false,
         }
@@ -178,15 +181,15 @@ fn check_named(name: &str) -> Result<CheckId, String> {
 
 /// The breakpoints that are set, oldest first.
 #[derive(Clone, Debug, Default)]
-pub struct BreakpointList(Vec<Breakpoint>);
+pub struct BreakpointList(Vec<TraceBreakpoint>);
 
 impl BreakpointList {
-    pub fn all(&self) -> &[Breakpoint] {
+    pub fn all(&self) -> &[TraceBreakpoint] {
         &self.0
     }
 
     /// Adds a breakpoint. Returns `false` if it was already set.
-    pub fn add(&mut self, breakpoint: Breakpoint) -> bool {
+    pub fn add(&mut self, breakpoint: TraceBreakpoint) -> bool {
         let new = !self.0.contains(&breakpoint);
         if new {
             self.0.push(breakpoint);
@@ -221,10 +224,10 @@ impl BreakpointList {
         recording: &Recording<'_>,
         start: CursorPosition,
         direction: SeekDirection,
-    ) -> Option<(CursorPosition, Breakpoint)> {
+    ) -> Option<(CursorPosition, TraceBreakpoint)> {
         let hit = |index: CursorPosition| {
             let record = recording.record_at(index)?;
-            let hit = |breakpoint: &&Breakpoint| breakpoint.hit(recording, index, record);
+            let hit = |breakpoint: &&TraceBreakpoint| breakpoint.hit(recording, index, record);
             self.0.iter().find(hit).map(|found| (index, *found))
         };
         let end = recording.records().len();

@@ -13,15 +13,15 @@ pub enum SeekDirection {
 
 /// A position that is clamped to the recording.
 #[derive(Copy, Clone, Debug)]
-pub struct Cursor {
+pub struct RecordCursor {
     position: CursorPosition,
     last: CursorPosition,
 }
 
-impl Cursor {
+impl RecordCursor {
     /// Creates a cursor at the start of a recording with this many records.
-    pub fn new(records: usize) -> Cursor {
-        Cursor {
+    pub fn new(records: usize) -> RecordCursor {
+        RecordCursor {
             position: CursorPosition(0),
             last: CursorPosition(records),
         }
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn a_cursor_stays_in_its_run() {
-        let mut cursor = Cursor::new(150);
+        let mut cursor = RecordCursor::new(150);
         cursor.step(SeekDirection::Back, 1);
         assert_eq!(cursor.position(), CursorPosition(0));
         cursor.step(SeekDirection::Forward, 100);
@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn a_run_without_records_has_one_place() {
-        let mut cursor = Cursor::new(0);
+        let mut cursor = RecordCursor::new(0);
         cursor.step(SeekDirection::Forward, 1);
         assert_eq!(cursor.position(), CursorPosition(0));
     }

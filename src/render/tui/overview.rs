@@ -36,7 +36,7 @@ const MAX_SHIFT: usize = 3;
 
 /// The phase of a failover.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum FailoverPhase {
+enum OverviewPhase {
     /// No failover is under way.
     #[default]
     Idle,
@@ -56,9 +56,9 @@ pub struct Overview {
     /// The times at which a fault begins (`true`) or ends.
     faults: Vec<(Time, bool)>,
     /// The changes of the most advanced phase among all nodes.
-    phases: Vec<(Time, FailoverPhase)>,
+    phases: Vec<(Time, OverviewPhase)>,
     /// The phase of each node.
-    nodes: Vec<FailoverPhase>,
+    nodes: Vec<OverviewPhase>,
 }
 
 impl Overview {
@@ -86,10 +86,10 @@ impl Overview {
         self.promotions.push(at);
     }
 
-    fn note_phase(&mut self, node: NodeId, phase: FailoverPhase, at: Time) {
+    fn note_phase(&mut self, node: NodeId, phase: OverviewPhase, at: Time) {
         let node = usize::from(node.0);
         if self.nodes.len() <= node {
-            self.nodes.resize(node + 1, FailoverPhase::Idle);
+            self.nodes.resize(node + 1, OverviewPhase::Idle);
         }
         if self.nodes[node] == phase {
             return;
@@ -102,7 +102,7 @@ impl Overview {
     }
 
     /// Returns the phase just after `at`.
-    fn phase_at(&self, at: Time) -> FailoverPhase {
+    fn phase_at(&self, at: Time) -> OverviewPhase {
         let next = self.phases.partition_point(|(since, _)| *since <= at);
         let latest = next.checked_sub(1).map(|latest| self.phases[latest].1);
         latest.unwrap_or_default()
@@ -116,13 +116,13 @@ fn begins(kind: FaultKind) -> bool {
     )
 }
 
-fn phase(now: &RunState, node: NodeId) -> FailoverPhase {
+fn phase(now: &RunState, node: NodeId) -> OverviewPhase {
     let node = now.node(node);
     match node.failover {
-        FailoverState::InProgress => FailoverPhase::InProgress,
-        FailoverState::WaitForSync => FailoverPhase::Waiting,
-        FailoverState::NoFailover if node.manual_failover() => FailoverPhase::Waiting,
-        FailoverState::NoFailover => FailoverPhase::Idle,
+        FailoverState::InProgress => OverviewPhase::InProgress,
+        FailoverState::WaitForSync => OverviewPhase::Waiting,
+        FailoverState::NoFailover if node.manual_failover() => OverviewPhase::Waiting,
+        FailoverState::NoFailover => OverviewPhase::Idle,
     }
 }
 
@@ -213,11 +213,11 @@ pub fn line(
     for at in findings {
         cells.mark(at, FINDING, Tone::Bad, MarkShift::Stays);
     }
-    let mut before = FailoverPhase::Idle;
+    let mut before = OverviewPhase::Idle;
     for (at, phase) in &overview.phases {
-        if before == FailoverPhase::Idle {
+        if before == OverviewPhase::Idle {
             cells.mark(*at, "[", Tone::Warning, MarkShift::Left);
-        } else if *phase == FailoverPhase::Idle {
+        } else if *phase == OverviewPhase::Idle {
             cells.mark(*at, "]", Tone::Warning, MarkShift::Right);
         }
         before = *phase;
@@ -268,9 +268,9 @@ fn background(
         return ("→", Tone::Plain);
     }
     match overview.phase_at(from) {
-        FailoverPhase::Idle => ("·", Tone::Faint),
-        FailoverPhase::Waiting => ("~", Tone::Warning),
-        FailoverPhase::InProgress => ("=", Tone::Warning),
+        OverviewPhase::Idle => ("·", Tone::Faint),
+        OverviewPhase::Waiting => ("~", Tone::Warning),
+        OverviewPhase::InProgress => ("=", Tone::Warning),
     }
 }
 

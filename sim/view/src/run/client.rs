@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::command::{CommandStatus, CommandView};
-use super::network::Connection;
+use super::network::ConnectionView;
 use super::state::{ClientState, ClientSummary, CommandState};
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -60,7 +60,7 @@ impl ClientView {
         counts[OPEN] += 1;
     }
 
-    pub(super) fn on_disconnect(&mut self, connection: Connection) {
+    pub(super) fn on_disconnect(&mut self, connection: ConnectionView) {
         let which = if connection.established {
             OPEN
         } else {

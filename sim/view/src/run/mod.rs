@@ -52,7 +52,7 @@ pub struct RunState {
     records: u64,
     nodes: Vec<NodeView>,
     clients: Vec<ClientView>,
-    paths: Vec<PathFault>,
+    paths: Vec<PathFaultView>,
     network: NetworkView,
     changed: Vec<ChangedHost>,
     links: RecordLinks,
@@ -60,7 +60,7 @@ pub struct RunState {
 
 /// An active fault on the path between two hosts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct PathFault {
+struct PathFaultView {
     kind: FaultKind,
     from: HostId,
     to: HostId,
@@ -491,7 +491,7 @@ impl RunState {
         }
         match kind {
             FaultKind::Cut | FaultKind::Clog | FaultKind::Spike | FaultKind::Loss => {
-                self.paths.push(PathFault {
+                self.paths.push(PathFaultView {
                     kind,
                     from,
                     to,
@@ -500,7 +500,7 @@ impl RunState {
             }
             FaultKind::Healed => {
                 let ended =
-                    |fault: &PathFault| (fault.kind, fault.from, fault.to) == (of, from, to);
+                    |fault: &PathFaultView| (fault.kind, fault.from, fault.to) == (of, from, to);
                 if let Some(index) = self.paths.iter().position(ended) {
                     self.paths.remove(index);
                 }

@@ -15,7 +15,7 @@ pub(crate) struct DialId(pub u32);
 
 /// An established or pending connection.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Connection {
+pub(crate) struct ConnectionView {
     pub dial: DialId,
     pub to: HostId,
     pub established: bool,
@@ -36,7 +36,7 @@ type Direction = (ConnId, HostId);
 pub(crate) struct NetworkView {
     dials: u32,
     sendings: u32,
-    connections: BTreeMap<ConnId, Connection>,
+    connections: BTreeMap<ConnId, ConnectionView>,
     /// Pending connection attempts, oldest first.
     dialling: BTreeMap<(HostId, HostId), VecDeque<ConnId>>,
     in_flight: BTreeMap<Direction, VecDeque<SentMessage>>,
@@ -49,7 +49,7 @@ impl NetworkView {
     pub(super) fn dial(&mut self, conn: ConnId, from: HostId, to: HostId) -> DialId {
         let dial = DialId(self.dials);
         self.dials += 1;
-        let connection = Connection {
+        let connection = ConnectionView {
             dial,
             to,
             established: false,
@@ -60,7 +60,7 @@ impl NetworkView {
     }
 
     /// Marks an attempt as established. Returns `None` if it is unknown or already established.
-    pub(super) fn connect(&mut self, conn: ConnId, from: HostId) -> Option<Connection> {
+    pub(super) fn connect(&mut self, conn: ConnId, from: HostId) -> Option<ConnectionView> {
         let connection = self.connections.get_mut(&conn)?;
         if connection.established {
             return None;
@@ -72,7 +72,7 @@ impl NetworkView {
     }
 
     /// Fails the oldest pending attempt between two hosts. The trace does not say which one failed.
-    pub(super) fn fail(&mut self, from: HostId, to: HostId) -> Option<Connection> {
+    pub(super) fn fail(&mut self, from: HostId, to: HostId) -> Option<ConnectionView> {
         let conn = self.dialling.get_mut(&(from, to))?.pop_front()?;
         self.connections.remove(&conn)
     }
@@ -89,7 +89,7 @@ impl NetworkView {
         &mut self,
         conn: ConnId,
         (sender, learner): (HostId, HostId),
-    ) -> (Option<Connection>, usize) {
+    ) -> (Option<ConnectionView>, usize) {
         let connection = self.connections.remove(&conn);
         if connection.is_some_and(|connection| !connection.established) {
             self.remove_pending(conn, sender, learner);

@@ -11,7 +11,7 @@ use rebound_view::{TimeWindow, Timeline, TimelineBuilder};
 
 use super::logs::ServerLogs;
 use crate::exit::Failure;
-use crate::render::diagram::{self, AffectedClient};
+use crate::render::diagram::{self, AffectedClientTracker};
 use crate::render::text::summary::warnings;
 use rebound_batch::verify::RunSpec;
 
@@ -58,7 +58,7 @@ pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failur
     let mut sink = PageSink {
         names: case.names(),
         builder: TimelineBuilder::new(&case.plan, case.behaviour, window),
-        affected: AffectedClient::default(),
+        affected: AffectedClientTracker::default(),
         logs: ServerLogs::default(),
     };
     let report = case.run(&mut sink)?;
@@ -137,7 +137,7 @@ const STORY_ROWS: usize = 60;
 struct PageSink<'a> {
     names: Names<'a>,
     builder: TimelineBuilder,
-    affected: AffectedClient,
+    affected: AffectedClientTracker,
     logs: ServerLogs,
 }
 

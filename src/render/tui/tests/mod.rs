@@ -13,7 +13,7 @@ use rebound_sim::valkey::ServerEvent;
 use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 
 use super::app::{App, ListMode, LoopControl};
-use super::breakpoints::Breakpoint;
+use super::breakpoints::TraceBreakpoint;
 use super::cursor::{CursorPosition, SeekDirection};
 use super::recording::{Recording, RecordingWindow};
 use super::text::Palette;
@@ -207,7 +207,7 @@ fn breakpoints_round_trip_through_text() {
         "fault",
         "time 1.200000s",
     ] {
-        let breakpoint = Breakpoint::parse(text, names).expect(text);
+        let breakpoint = TraceBreakpoint::parse(text, names).expect(text);
         assert_eq!(breakpoint.words(names), text);
     }
     for (text, part) in [
@@ -226,7 +226,7 @@ fn breakpoints_round_trip_through_text() {
         ("bounce old", "unexpected"),
         ("role old new", "unexpected"),
     ] {
-        let error = Breakpoint::parse(text, names).expect_err(text);
+        let error = TraceBreakpoint::parse(text, names).expect_err(text);
         assert!(error.contains(part), "{text}: {error}");
     }
 }
