@@ -111,7 +111,6 @@ impl BisectReport {
 /// # Errors
 /// If the model panics.
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
-    let seeds = || options.seeds.0.clone();
     let runner = || Runner::new(Arc::clone(&options.plan), options.behaviour);
     let own = |runner: &mut Runner, seed| {
         catch_run_panic(&options.plan, options.behaviour, seed, || {
@@ -119,7 +118,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         })
     };
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let own: Vec<RunReport> = pool.results(seeds(), runner, own)?;
+    let own: Vec<RunReport> = pool.results(options.seeds.0.clone(), runner, own)?;
     let select = |report| select_finding(report, options.check).ok();
     let same = own.iter().find_map(select).map(FindingSignature::of);
     let bisection = Bisection {

@@ -109,15 +109,11 @@ fn merge_and_report<T: SavedWork>(
 }
 
 fn report_sweep(saved: &Checkpoint<SavedSweep>, find: FindScenario<'_>) -> Result<Stored, Error> {
-    let Checkpoint {
-        file,
-        origin,
-        state,
-    } = saved;
+    let (file, state) = (&saved.file, &saved.state);
     let behaviour = Behaviour::of_results(&state.behaviour).map_err(|why| file.refusal(&why))?;
     let plan = find(state.scenario()).map_err(|error| file.refusal(&error.to_string()))?;
     Ok(Stored::Sweep(Box::new(StoredSweep {
-        report: state.report(&origin.model, behaviour, plan.as_deref()),
+        report: state.report(&saved.origin.model, behaviour, plan.as_deref()),
         plan,
         behaviour,
         seeds: state.seeds.clone(),
@@ -130,11 +126,7 @@ fn report_comparison(
     saved: &Checkpoint<SavedComparisons>,
     find: FindScenario<'_>,
 ) -> Result<Stored, Error> {
-    let Checkpoint {
-        file,
-        origin,
-        state,
-    } = saved;
+    let (file, state) = (&saved.file, &saved.state);
     let behaviours = state
         .behaviours
         .iter()
@@ -144,11 +136,8 @@ fn report_comparison(
     let plans = state.scenarios.iter().map(|one| find(one.reference()));
     let plans = plans.collect::<Result<Vec<_>, _>>();
     let plans = plans.map_err(|error| file.refusal(&error.to_string()))?;
-    let report = state.report(
-        &origin.model,
-        &behaviours,
-        plans.iter().map(Option::as_deref),
-    );
+    let plans = plans.iter().map(Option::as_deref);
+    let report = state.report(&saved.origin.model, &behaviours, plans);
     Ok(Stored::Comparison(Box::new(report)))
 }
 

@@ -125,7 +125,8 @@ impl Default for Workload {
 }
 
 /// A kind of command in a [`Mix`].
-#[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum MixCommand {
     Get,
     Set,
@@ -139,7 +140,17 @@ pub(crate) enum MixCommand {
     Publish,
     Ping,
     Eval,
+    #[strum(serialize = "eval_set")]
     EvalSet,
+}
+
+impl Mix {
+    /// Returns the name of each command, as scenarios spell it, with its frequency.
+    pub fn shares(&self) -> impl Iterator<Item = (&'static str, u32)> {
+        MixCommand::ALL
+            .map(|command| (command.into(), command.share(self)))
+            .into_iter()
+    }
 }
 
 impl MixCommand {

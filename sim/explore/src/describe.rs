@@ -24,7 +24,7 @@ impl Exploration {
             if !matches!(*step, SearchStep::Deliver(wire, direction)
                 if state.wires[usize::from(wire)].is_handshake_next(direction))
             {
-                words.push(self.setting().describe_step(&state, *step, next.now));
+                words.push(self.setting.describe_step(&state, *step, next.now));
             }
             state = next;
         }

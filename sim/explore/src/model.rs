@@ -19,7 +19,7 @@ use crate::wire::{Wire, WireDirection};
 
 /// The state space of a scenario within bounds.
 pub(crate) struct Exploration {
-    setting: UntimedScenario,
+    pub setting: UntimedScenario,
     scratch: Mutex<Scratch>,
     /// A bit for each check whose first violation has been reported.
     known: AtomicU8,
@@ -98,10 +98,6 @@ impl Exploration {
         state.depth += 1;
         self.transition(&mut state, |transition| transition.take(step));
         state
-    }
-
-    pub(crate) fn setting(&self) -> &UntimedScenario {
-        &self.setting
     }
 
     /// Runs `act` and also returns the connection events that it caused.

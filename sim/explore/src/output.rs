@@ -43,14 +43,9 @@ impl TimedInterleaving<'_> {
             Duration::secs(1)
         };
         let settle_within = last.since(end) + more;
-        fields.insert(
-            "phases".to_owned(),
-            json!({
-                "faults_until": until,
-                "load_until": until,
-                "settle_within": settle_within,
-            }),
-        );
+        let phases =
+            json!({"faults_until": until, "load_until": until, "settle_within": settle_within});
+        fields.insert("phases".to_owned(), phases);
         let expected = json!([{"behaviours": [behaviour.name], "findings": [check.name()], "verdict": "flagged"}]);
         fields.insert("expect".to_owned(), expected);
         Value::Object(fields)

@@ -236,7 +236,7 @@ fn counterexample(
         None => None,
     };
     Ok(Counterexample {
-        bounds: model.setting().bounds,
+        bounds: model.setting.bounds,
         steps: model.describe_steps(steps),
         run,
     })

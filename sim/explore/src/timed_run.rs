@@ -42,8 +42,7 @@ const LATE_ARRIVAL: Duration = Duration::millis(300);
 /// An interleaving, with the connection events of each step and of the start-up.
 pub(crate) struct Interleaving {
     pub steps: Vec<SearchStep>,
-    /// The exploration's time after each step.
-    now: Vec<Time>,
+
     events: Vec<Vec<WireEvent>>,
     first: Vec<WireEvent>,
     /// The state before each step.
@@ -61,7 +60,7 @@ pub(crate) fn confirm(
 ) -> Option<Value> {
     let path = exploration.path(steps);
     GAPS.iter().find_map(|gap| {
-        let timing = TimedInterleaving::new(exploration.setting(), &path, *gap);
+        let timing = TimedInterleaving::new(&exploration.setting, &path, *gap);
         let mut scenario = timing.scenario(check);
         let choices = timing.choices(&scenario)?;
         let (report, _) = follow(&mut runner(&scenario, MAX_EVENTS)?, &choices)?;
@@ -159,8 +158,8 @@ impl<'t> TimedInterleaving<'t> {
         gap: Duration,
     ) -> TimedInterleaving<'t> {
         let mut last = START_TIME;
-        let times = path.now.iter().map(|now| {
-            last = (last + gap).max(*now);
+        let times = path.before[1..].iter().map(|state| {
+            last = (last + gap).max(state.now);
             last
         });
         let times = times.collect();
@@ -284,15 +283,11 @@ impl<'t> TimedInterleaving<'t> {
                     let segments = in_flight.entry((wire, direction)).or_default();
                     // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
-                        let arrived = segment.what == what;
-                        if arrived && is_step {
-                            arrivals.push(PlannedArrival { at, ..segment });
-                        } else if !arrived {
-                            arrivals.push(segment);
-                        }
-                        if arrived {
+                        if segment.what == what {
+                            arrivals.extend(is_step.then_some(PlannedArrival { at, ..segment }));
                             break;
                         }
+                        arrivals.push(segment);
                     }
                 }
             }
@@ -332,9 +327,9 @@ impl<'t> TimedInterleaving<'t> {
             .iter()
             .filter(|(from, other, _)| *from == opener && *other == to_host);
         let (_, _, conn) = *dialled.clone().nth(part)?;
-        let sender = match arrival.direction {
-            WireDirection::Forward => opener,
-            WireDirection::Backward => to_host,
+        let (sender, what) = match arrival.direction {
+            WireDirection::Forward => (opener, "forward-delay"),
+            WireDirection::Backward => (to_host, "backward-delay"),
         };
         let sent = log
             .sent
@@ -353,10 +348,7 @@ impl<'t> TimedInterleaving<'t> {
             }
         };
         let number = instants.iter().position(|instant| *instant == at)? as u32 + 2;
-        let what = match arrival.direction {
-            WireDirection::Forward => "forward-delay",
-            WireDirection::Backward => "backward-delay",
-        };
+
         let name = ChoiceName {
             subject: format!(
                 "{}>{}",
@@ -397,7 +389,7 @@ impl Exploration {
         let (mut state, first) = self.recording(|| self.first());
         let mut path = Interleaving {
             steps: steps.to_vec(),
-            now: Vec::new(),
+
             events: Vec::new(),
             first,
             before: vec![state.clone()],
@@ -408,7 +400,7 @@ impl Exploration {
             if let SearchStep::Begin { client, .. } = *step {
                 path.begun.push(client);
             }
-            path.now.push(next.now);
+
             path.events.push(events);
             path.before.push(next.clone());
             state = next;

@@ -1,6 +1,6 @@
 //! Random timelines and faults.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::Backend;
 use crate::draw::Draw;
@@ -36,11 +36,11 @@ pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw
             let from = draw.between(0, times.faults_until - 2);
             let to = draw.between(from, times.faults_until - 1);
             let lasts = draw.between(1, 400);
-            let (action, length) = fault(servers, draw);
+            let action = fault(servers, draw);
             let mut may = json!({});
             may["chance_ppm"] = json!(draw.between(0, 1_000_000));
             may["between"] = json!([format!("{from}ms"), format!("{to}ms")]);
-            if length != DurationField::None {
+            if duration_field(&action).is_some() {
                 let longest = lasts + draw.between(0, 400);
                 may["lasts"] = json!([format!("{lasts}ms"), format!("{longest}ms")]);
             }
@@ -48,40 +48,28 @@ pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw
             may
         })
         .collect();
-    let mut faults = Map::new();
+    let mut faults = json!({"may": may});
     if draw.once_in(3) {
-        faults.insert("budget".to_owned(), json!(draw.between(0, 2)));
+        faults["budget"] = json!(draw.between(0, 2));
     }
-    faults.insert("may".to_owned(), Value::Array(may));
-    Some(Value::Object(faults))
+    Some(faults)
 }
 
 /// Returns an item with a time or a trigger. If a failover `begins`, half of the timed items fall
 /// within the second around it.
 fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &mut Draw) -> Value {
     let mut item = json!({});
-    let (mut action, length) = match draw.between(0, 4) {
+    let mut action = match draw.between(0, 4) {
         0 | 1 => {
             let (node, run) = commands(servers, draw);
-            let command = json!({"command": {"node": node, "run": run}});
-            (command, DurationField::None)
+            json!({"command": {"node": node, "run": run}})
         }
-        2 if servers.kind == Topology::Sentinel => {
-            let ask = json!({"sentinel": {"failover": "classic"}});
-            let reset = json!({"command": {"node": "sentinel/0", "run": ["SENTINEL RESET *"]}});
-            match draw.between(0, 4) {
-                0 => (
-                    json!({"pause": {"node": "sentinel/0"}}),
-                    DurationField::Field("lasts"),
-                ),
-                1 => (
-                    json!({"crash": {"node": "sentinel/0"}}),
-                    DurationField::None,
-                ),
-                2 => (reset, DurationField::None),
-                _ => (ask, DurationField::None),
-            }
-        }
+        2 if servers.kind == Topology::Sentinel => match draw.between(0, 4) {
+            0 => json!({"pause": {"node": "sentinel/0"}}),
+            1 => json!({"crash": {"node": "sentinel/0"}}),
+            2 => json!({"command": {"node": "sentinel/0", "run": ["SENTINEL RESET *"]}}),
+            _ => json!({"sentinel": {"failover": "classic"}}),
+        },
         _ => fault(servers, draw),
     };
     let mut lasts = draw.between(1, 500);
@@ -92,8 +80,8 @@ fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &
     if draw.once_in(2) {
         // A timed item must end before the healing phase.
         let most = times.faults_until - 1;
-        let lasts = lasts.min(most / 2);
-        length.set(&mut action, json!(format!("{lasts}ms")));
+        lasts = lasts.min(most / 2);
+
         let (mut least, mut latest) = (0, most - lasts);
         if let Some(begins) = begins.filter(|_| draw.once_in(2)) {
             least = begins.saturating_sub(400).min(latest);
@@ -101,7 +89,6 @@ fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &
         }
         item["at"] = json!(format!("{}ms", draw.millis(least, latest)));
     } else {
-        length.set(&mut action, json!(format!("{lasts}ms")));
         item["when"] = trigger(servers, draw);
         if draw.once_in(3) {
             item["after"] = json!(draw.span(0, times.faults_until / 3));
@@ -109,6 +96,10 @@ fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &
         if draw.once_in(4) {
             item["not_before"] = json!(draw.span(0, times.faults_until / 2));
         }
+    }
+    // A Sentinel that crashes stays down.
+    if action["crash"]["node"] != "sentinel/0" {
+        set_duration(&mut action, json!(format!("{lasts}ms")));
     }
     item["do"] = action;
     item["may_fail"] = json!(true);
@@ -137,22 +128,20 @@ fn trigger(servers: &RandomServers, draw: &mut Draw) -> Value {
     }
 }
 
-/// The field that holds an action's duration.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum DurationField {
-    /// The action is instantaneous.
-    None,
-    /// The field with this name, inside the action's object.
-    Field(&'static str),
+/// Returns the name of the field that holds the duration of `action`, if it has one.
+fn duration_field(action: &Value) -> Option<&'static str> {
+    match action.as_object()?.keys().next()?.as_str() {
+        "command" | "sentinel" | "reset" => None,
+        "crash" => Some("restart_after"),
+        _ => Some("lasts"),
+    }
 }
 
-impl DurationField {
-    /// Sets the duration of `action`.
-    pub(crate) fn set(self, action: &mut Value, lasts: Value) {
-        if let (DurationField::Field(field), Some(action)) = (self, action.as_object_mut()) {
-            for fields in action.values_mut() {
-                fields[field] = lasts.clone();
-            }
+/// Sets the duration of `action`, if it has one.
+pub(crate) fn set_duration(action: &mut Value, lasts: Value) {
+    if let (Some(field), Some(action)) = (duration_field(action), action.as_object_mut()) {
+        for fields in action.values_mut() {
+            fields[field] = lasts.clone();
         }
     }
 }
@@ -172,7 +161,7 @@ pub(crate) const FAULTS: [&str; 10] = [
 ];
 
 /// Returns a fault without its duration.
-fn fault(servers: &RandomServers, draw: &mut Draw) -> (Value, DurationField) {
+fn fault(servers: &RandomServers, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let ends = ends(servers, draw);
     let kinds: &[&str] = match servers.backend {
@@ -189,8 +178,7 @@ pub(crate) fn fault_of(
     node: &str,
     (from, to): (String, String),
     draw: &mut Draw,
-) -> (Value, DurationField) {
-    const LASTS: DurationField = DurationField::Field("lasts");
+) -> Value {
     match kind {
         kind @ ("cut" | "clog") => {
             // Without a direction, both are affected.
@@ -199,31 +187,13 @@ pub(crate) fn fault_of(
             if draw.once_in(2) {
                 action[kind]["direction"] = json!(direction);
             }
-            (action, LASTS)
+            action
         }
-        "spike" => {
-            let spike = json!({"from": from, "to": to, "extra": draw.span(1, 300)});
-            (json!({"spike": spike}), LASTS)
-        }
-        "loss" => {
-            let loss = json!({"from": from, "to": to, "loss_ppm": draw.between(0, 500_000)});
-            (json!({"loss": loss}), LASTS)
-        }
-        "reset" => (
-            json!({"reset": {"from": from, "to": to}}),
-            DurationField::None,
-        ),
-        "refuse" => (json!({"refuse": {"node": node}}), LASTS),
-        "pause" => (json!({"pause": {"node": node}}), LASTS),
-        "slow" => (
-            json!({"slow": {"node": node, "factor": draw.between(2, 3_000)}}),
-            LASTS,
-        ),
-        "host_down" => (json!({"host_down": {"node": node}}), LASTS),
-        _ => (
-            json!({"crash": {"node": node}}),
-            DurationField::Field("restart_after"),
-        ),
+        "spike" => json!({"spike": {"from": from, "to": to, "extra": draw.span(1, 300)}}),
+        "loss" => json!({"loss": {"from": from, "to": to, "loss_ppm": draw.between(0, 500_000)}}),
+        "reset" => json!({"reset": {"from": from, "to": to}}),
+        "slow" => json!({"slow": {"node": node, "factor": draw.between(2, 3_000)}}),
+        kind => json!({kind: {"node": node}}),
     }
 }
 

@@ -28,7 +28,7 @@ pub mod swarm;
 mod times;
 
 use rebound_sim::results::CheckId;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 pub use draw::Draw;
 pub use smallest::smallest;
@@ -59,42 +59,37 @@ fn generate(seed: u64, backend: Backend) -> Value {
     let draw = |part| Draw::of(seed, part);
     let servers = RandomServers::draw(backend, &mut draw("servers"));
     let times = PhaseTimes::draw(&servers, &mut draw("times"));
-    let mut scenario = Map::new();
-    scenario.insert("name".to_owned(), json!(format!("random-{seed}")));
-    scenario.append(&mut servers.fields());
-    scenario.insert("phases".to_owned(), times.phases());
+    let mut scenario = servers.fields();
+    scenario["name"] = json!(format!("random-{seed}"));
+    scenario["phases"] = times.phases();
     if let Some(network) = network::network(&servers, &mut draw("network")) {
-        scenario.insert("network".to_owned(), network);
+        scenario["network"] = network;
     }
-    let clients = clients::groups(&servers, &mut draw("clients"));
-    scenario.insert("clients".to_owned(), clients);
-    let timeline = actions::timeline(&servers, times, &mut draw("timeline"));
-    scenario.insert("timeline".to_owned(), timeline);
+    scenario["clients"] = clients::groups(&servers, &mut draw("clients"));
+    scenario["timeline"] = actions::timeline(&servers, times, &mut draw("timeline"));
     // A live run is compared with many model runs, so its faults must not depend on the seed.
     if backend == Backend::Model
         && let Some(faults) = actions::faults(&servers, times, &mut draw("faults"))
     {
-        scenario.insert("faults".to_owned(), faults);
+        scenario["faults"] = faults;
     }
-    scenario.append(&mut check_settings(&mut draw("rest")));
-    Value::Object(scenario)
+    let draw = &mut draw("rest");
+    if draw.once_in(3) {
+        scenario["tie_break"] = json!("seeded");
+    }
+    scenario["checks"] = checks(draw);
+    scenario
 }
 
-/// Returns the tie-breaking rule and the overrides of checks.
-fn check_settings(draw: &mut Draw) -> Map<String, Value> {
-    let mut rest = Map::new();
-    if draw.once_in(3) {
-        rest.insert("tie_break".to_owned(), json!("seeded"));
-    }
-    let mut checks = Map::new();
+/// Turns some checks on or off.
+fn checks(draw: &mut Draw) -> Value {
+    let mut checks = json!({});
     for check in CheckId::ALL {
         if !check.is_always_on() && draw.once_in(4) {
-            let enabled = draw.once_in(2) || draw.once_in(2);
-            checks.insert(check.name().to_owned(), json!({"enabled": enabled}));
+            checks[check.name()] = json!({"enabled": draw.once_in(2) || draw.once_in(2)});
         }
     }
-    rest.insert("checks".to_owned(), Value::Object(checks));
-    rest
+    checks
 }
 
 #[cfg(test)]

@@ -19,8 +19,8 @@ pub(crate) enum Topology {
 pub(crate) struct RandomNode {
     pub(crate) name: String,
     pub(crate) replica_of: Option<usize>,
-    behaviour: Option<String>,
-    config: Option<Value>,
+    /// The node's own behaviour and configuration, as an object of scenario fields.
+    overrides: Value,
 }
 
 /// The servers of a scenario.
@@ -29,10 +29,9 @@ pub(crate) struct RandomServers {
     pub(crate) kind: Topology,
     pub(crate) nodes: Vec<RandomNode>,
     pub(crate) keys_per_tag: u64,
-    /// `None` for real servers, whose binary determines it.
-    behaviour: Option<String>,
-    config: Option<Value>,
-    sentinel: Option<Value>,
+    /// The behaviour, configuration and Sentinels, as an object of scenario fields. Real servers
+    /// have no behaviour, because their binary determines it.
+    shared: Value,
 }
 
 impl RandomServers {
@@ -46,20 +45,27 @@ impl RandomServers {
             Topology::Standalone | Topology::Sentinel => standalone(backend, draw),
             Topology::Cluster => cluster(backend, draw),
         };
+        let keys_per_tag = draw.between(1, 4);
+        let mut shared = json!({});
+        let config = match backend {
+            Backend::Model => {
+                shared["behaviour"] = json!(behaviour(draw).name);
+                config(kind, draw)
+            }
+            Backend::RealServers => Some(real_config(kind, draw)),
+        };
+        if let Some(config) = config {
+            shared["config"] = config;
+        }
+        if kind == Topology::Sentinel {
+            shared["sentinel"] = sentinel(draw);
+        }
         RandomServers {
             backend,
             kind,
             nodes,
-            keys_per_tag: draw.between(1, 4),
-            behaviour: match backend {
-                Backend::Model => Some(behaviour(draw).name.to_owned()),
-                Backend::RealServers => None,
-            },
-            config: match backend {
-                Backend::Model => config(kind, draw),
-                Backend::RealServers => Some(real_config(kind, draw)),
-            },
-            sentinel: (kind == Topology::Sentinel).then(|| sentinel(draw)),
+            keys_per_tag,
+            shared,
         }
     }
 
@@ -82,50 +88,25 @@ impl RandomServers {
     }
 
     /// Returns the scenario's fields about servers.
-    pub(crate) fn fields(&self) -> Map<String, Value> {
-        let mut fields = Map::new();
-        let mut add = |name: &str, value: Value| {
-            fields.insert(name.to_owned(), value);
-        };
-        if let Some(behaviour) = &self.behaviour {
-            add("behaviour", json!(behaviour));
-        }
-        add(
-            "nodes",
-            self.nodes.iter().map(|n| self.written(n)).collect(),
-        );
+    pub(crate) fn fields(&self) -> Value {
+        let mut fields = self.shared.clone();
+        fields["nodes"] = self.nodes.iter().map(|node| self.written(node)).collect();
         let primaries = self.nodes.iter().filter(|node| node.replica_of.is_none());
-        let several = primaries.count() > 1;
-        match self.kind {
-            Topology::Cluster => add("cluster", json!({"keys_per_tag": self.keys_per_tag})),
-            Topology::Standalone | Topology::Sentinel if several => {
-                add("allow_several_primaries", json!(true));
-            }
-            Topology::Standalone | Topology::Sentinel => {}
-        }
-        if let Some(config) = &self.config {
-            add("config", config.clone());
-        }
-        if let Some(sentinel) = &self.sentinel {
-            add("sentinel", sentinel.clone());
+        if self.kind == Topology::Cluster {
+            fields["cluster"] = json!({"keys_per_tag": self.keys_per_tag});
+        } else if primaries.count() > 1 {
+            fields["allow_several_primaries"] = json!(true);
         }
         fields
     }
 
     fn written(&self, node: &RandomNode) -> Value {
-        let mut written = Map::new();
-        written.insert("name".to_owned(), json!(node.name));
+        let mut written = node.overrides.clone();
+        written["name"] = json!(node.name);
         if let Some(primary) = node.replica_of {
-            let name = json!(self.nodes[primary].name);
-            written.insert("replica_of".to_owned(), name);
+            written["replica_of"] = json!(self.nodes[primary].name);
         }
-        if let Some(behaviour) = &node.behaviour {
-            written.insert("behaviour".to_owned(), json!(behaviour));
-        }
-        if let Some(config) = &node.config {
-            written.insert("config".to_owned(), config.clone());
-        }
-        Value::Object(written)
+        written
     }
 }
 
@@ -139,34 +120,22 @@ fn standalone(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
         _ if draw.once_in(3) => Some(draw.between(0, place as u64 - 1) as usize),
         _ => Some(0),
     };
-    let nodes = (0..count).map(|place| {
-        let replica_of = above(place, draw);
-        match backend {
-            Backend::Model => node(place, replica_of, Topology::Standalone, draw),
-            Backend::RealServers => RandomNode {
-                name: format!("n{place}"),
-                replica_of,
-                behaviour: None,
-                config: draw
-                    .once_in(6)
-                    .then(|| real_config(Topology::Standalone, draw)),
-            },
-        }
+    let nodes = (0..count).map(|index| {
+        node(
+            backend,
+            Topology::Standalone,
+            index,
+            above(index, draw),
+            draw,
+        )
     });
     nodes.collect()
 }
 
 /// Returns one to four shards with up to two replicas each, but at most eight real servers.
 fn cluster(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
-    let one = |place, replica_of, draw: &mut Draw| match backend {
-        Backend::Model => node(place, replica_of, Topology::Cluster, draw),
-        Backend::RealServers => RandomNode {
-            name: format!("n{place}"),
-            replica_of,
-            behaviour: None,
-            config: None,
-        },
-    };
+    let one =
+        |index, primary, draw: &mut Draw| node(backend, Topology::Cluster, index, primary, draw);
     let shards = match backend {
         Backend::Model => draw.between(1, 4),
         Backend::RealServers => draw.between(2, 4),
@@ -182,20 +151,32 @@ fn cluster(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
     nodes
 }
 
-fn node(place: usize, replica_of: Option<usize>, kind: Topology, draw: &mut Draw) -> RandomNode {
-    let own = draw.once_in(6).then(|| behaviour(draw));
-    RandomNode {
-        name: format!("n{place}"),
-        replica_of,
+fn node(
+    backend: Backend,
+    kind: Topology,
+    index: usize,
+    replica_of: Option<usize>,
+    draw: &mut Draw,
+) -> RandomNode {
+    let mut overrides = json!({});
+    if backend == Backend::Model {
+        let own = draw.once_in(6).then(|| behaviour(draw));
         // A client-side remedy cannot be set for one node.
-        behaviour: own
-            .filter(|own| own.client_guard == ClientGuard::AsLibrary)
-            .map(|own| own.name.to_owned()),
-        config: if draw.once_in(6) {
-            config(kind, draw)
-        } else {
-            None
-        },
+        if let Some(own) = own.filter(|own| own.client_guard == ClientGuard::AsLibrary) {
+            overrides["behaviour"] = json!(own.name);
+        }
+        if draw.once_in(6)
+            && let Some(config) = config(kind, draw)
+        {
+            overrides["config"] = config;
+        }
+    } else if kind == Topology::Standalone && draw.once_in(6) {
+        overrides["config"] = real_config(kind, draw);
+    }
+    RandomNode {
+        name: format!("n{index}"),
+        replica_of,
+        overrides,
     }
 }
 

@@ -94,10 +94,9 @@ fn format_record(
     };
     let text = |text: &str| Edn::string(text.to_owned());
     let mut line = format!(
-        "{{:index {number}, :time {}, :process {process}, :type :{}, :f :txn, \
+        "{{:index {number}, :time {}, :process {process}, :type :{kind}, :f :txn, \
          :value [[{step}]], :client {}, :command {}",
         at.nanos(),
-        kind.name(),
         text(&one.client),
         text(&one.command)
     );

@@ -1,12 +1,13 @@
 //! The supported kinds of object, and the names of their operations.
 
 use clojure_reader::edn::Edn;
+use strum::VariantArray;
 
 use crate::error::ParseError;
 use crate::record::{HistoryRecord, RecordType, abbreviate, truncate};
 
 /// The sequential specification that a history is checked against.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray)]
 pub enum ObjectKind {
     /// A value that is read and written.
     Register,
@@ -22,13 +23,7 @@ pub enum ObjectKind {
 
 impl ObjectKind {
     /// All kinds, in the order in which inference tries them.
-    pub const ALL: [ObjectKind; 5] = [
-        ObjectKind::Register,
-        ObjectKind::CasRegister,
-        ObjectKind::MultiRegister,
-        ObjectKind::Mutex,
-        ObjectKind::Kv,
-    ];
+    pub const ALL: [ObjectKind; 5] = *ObjectKind::VARIANTS.first_chunk().unwrap();
 
     /// Returns the name used on the command line.
     pub const fn name(self) -> &'static str {

@@ -10,7 +10,12 @@ use crate::record::{HistoryRecord, RecordType, checked_value, truncate};
 /// # Errors
 /// If the text is in neither format, or a record is malformed.
 pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
-    let mut cursor = Cursor::new(text);
+    let mut cursor = Cursor {
+        text,
+        at: 0,
+        line: 1,
+        line_start: 0,
+    };
     cursor.skip_blanks();
     match cursor.rest().chars().next() {
         None => Ok(Vec::new()),
@@ -29,15 +34,6 @@ struct Cursor<'a> {
 }
 
 impl<'a> Cursor<'a> {
-    fn new(text: &'a str) -> Cursor<'a> {
-        Cursor {
-            text,
-            at: 0,
-            line: 1,
-            line_start: 0,
-        }
-    }
-
     fn rest(&self) -> &'a str {
         &self.text[self.at..]
     }
@@ -152,7 +148,7 @@ fn parse_log_line(number: usize, line: &str) -> Result<Option<HistoryRecord>, Pa
     let rest = words.next().unwrap_or_default().trim_start();
     let mut words = rest.splitn(2, char::is_whitespace);
     let keyword = |word: Option<&str>| Some(word?.strip_prefix(':')?.to_owned());
-    let kind = keyword(words.next()).and_then(|name| RecordType::named(&name));
+    let kind = keyword(words.next()).and_then(|name| name.parse::<RecordType>().ok());
     let (Some(process), Some(kind)) = (process, kind) else {
         return Ok(None);
     };

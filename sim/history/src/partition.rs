@@ -7,7 +7,7 @@
 use crate::call::Invocation;
 
 /// The indexes of one object's keys and calls.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Partition {
     pub(crate) keys: Vec<u32>,
     pub(crate) calls: Vec<usize>,
@@ -36,10 +36,7 @@ pub(crate) fn partition(keys: usize, calls: &[Invocation]) -> Vec<Partition> {
         let root_key = root(&parents, key);
         if root_key == key {
             places[key] = parts.len();
-            parts.push(Partition {
-                keys: Vec::new(),
-                calls: Vec::new(),
-            });
+            parts.push(Partition::default());
         }
         places[key] = places[root_key];
         parts[places[key]].keys.push(key as u32);

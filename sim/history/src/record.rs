@@ -6,7 +6,8 @@ use clojure_reader::error::Error;
 use crate::error::ParseError;
 
 /// The `:type` of a record.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, strum::Display, strum::EnumString)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum RecordType {
     /// The operation begins.
     Invoke,
@@ -16,29 +17,6 @@ pub(crate) enum RecordType {
     Fail,
     /// The operation may have taken effect, and may still do so later.
     Info,
-}
-
-impl RecordType {
-    /// Returns the keyword, without its colon.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            RecordType::Invoke => "invoke",
-            RecordType::Ok => "ok",
-            RecordType::Fail => "fail",
-            RecordType::Info => "info",
-        }
-    }
-
-    /// Parses a keyword without its colon.
-    pub(crate) fn named(name: &str) -> Option<RecordType> {
-        let all = [
-            RecordType::Invoke,
-            RecordType::Ok,
-            RecordType::Fail,
-            RecordType::Info,
-        ];
-        all.into_iter().find(|kind| kind.name() == name)
-    }
 }
 
 /// One entry of a history.
@@ -70,13 +48,10 @@ impl HistoryRecord {
         let named = |name: &str| match field(name) {
             Some(Edn::Key(value)) => Ok(value.to_string()),
             Some(Edn::Str(value)) => Ok(value.to_string()),
-            Some(other) => Err(ParseError::new(
-                line,
-                format!(
-                    "expected a keyword for :{name}, found {}",
-                    abbreviate(other)
-                ),
-            )),
+            Some(other) => {
+                let expected = format!("a keyword for :{name}");
+                Err(ParseError::expected(line, &expected, &abbreviate(other)))
+            }
             None => Err(ParseError::new(line, format!("the record has no :{name}"))),
         };
         let process = match field("process") {
@@ -85,7 +60,7 @@ impl HistoryRecord {
             None => return Err(ParseError::new(line, "the record has no :process")),
         };
         let kind = named("type")?;
-        let kind = RecordType::named(&kind).ok_or_else(|| {
+        let kind = kind.parse().map_err(|_| {
             let expected = ":invoke, :ok, :fail or :info for :type";
             ParseError::expected(line, expected, &format!(":{}", truncate(&kind)))
         })?;

@@ -55,7 +55,8 @@ impl Curve {
             times,
             ..Curve::default()
         };
-        let others = (1..=curve.futures).map(|n| Variation::Seed(variations.seed.wrapping_add(n)));
+        let others =
+            (1..=curve.futures).map(|n| Variation::Seed(variations.case.seed.wrapping_add(n)));
         let others = variations.try_all(others.collect())?;
         curve.seeds = others.into_iter().filter(|alike| *alike).count() as u64;
         let last = curve.times.len() - 1;

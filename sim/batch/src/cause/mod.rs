@@ -10,8 +10,6 @@ mod curve;
 mod report;
 mod variations;
 
-use std::sync::Arc;
-
 use rebound_engine::{ChoiceName, ChoiceValue, RecordedChoice, Schedule, Time};
 use rebound_sim::results::{CheckId, FindingSignature, RunReport};
 use rebound_sim::trace::NoTrace;
@@ -46,9 +44,7 @@ pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<C
     let wanted = FindingSignature::of(finding);
     let found_at = Time::ZERO + rebound_engine::Duration::nanos(finding.at_ns);
     let variations = VariationRunner {
-        plan: Arc::clone(&case.plan),
-        behaviour: case.behaviour,
-        seed: case.seed,
+        case,
         given,
         wanted: wanted.clone(),
         threads,
@@ -125,7 +121,7 @@ fn ablate_steps(
     variations: &VariationRunner,
     decided: &[RecordedChoice],
 ) -> Result<Vec<StepAblation>, Error> {
-    let written = variations.plan.written["timeline"].as_array();
+    let written = variations.case.plan.written["timeline"].as_array();
     let written = written.into_iter().flatten().map(describe_step);
     let steps = written
         .enumerate()

@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use rebound_engine::{Fallback, RecordedChoice, Schedule, Time};
 use rebound_sim::results::{FindingSignature, RunReport};
-use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
+use crate::verify::RunSpec;
 
 /// One change to the run.
 #[derive(Clone, Debug)]
@@ -26,20 +25,19 @@ pub(super) enum Variation {
 }
 
 /// The run to vary.
-pub(super) struct VariationRunner {
-    pub plan: Arc<Plan>,
-    pub behaviour: &'static Behaviour,
-    pub seed: u64,
+pub(super) struct VariationRunner<'a> {
+    /// The original run.
+    pub case: &'a RunSpec,
     /// The schedule that replaces the seed, if there is one.
     pub given: Option<Schedule>,
     pub wanted: FindingSignature,
     pub threads: usize,
 }
 
-impl VariationRunner {
+impl VariationRunner<'_> {
     /// Runs each variation and returns whether it reproduces the finding.
     pub(super) fn try_all(&self, variations: Vec<Variation>) -> Result<Vec<bool>, Error> {
-        let runner = || Runner::new(Arc::clone(&self.plan), self.behaviour);
+        let runner = || Runner::new(Arc::clone(&self.case.plan), self.case.behaviour);
         let shows = |runner: &mut Runner, variation| {
             let report = self.run(runner, &variation);
             Ok(self.wanted.find(&report).is_some())
@@ -51,26 +49,26 @@ impl VariationRunner {
         match variation {
             Variation::Seed(seed) => runner.run(*seed, &mut NoTrace),
             Variation::Continuation(at, number) => {
-                runner.run_reseeded(self.seed, (*at, *number), &mut NoTrace)
+                runner.run_reseeded(self.case.seed, (*at, *number), &mut NoTrace)
             }
             Variation::ResetChoice(choice) => match &self.given {
                 None => {
                     let calm = [(choice.name.clone(), choice.calm)].into_iter().collect();
-                    runner.follow_or(self.seed, &calm, Fallback::Seeded, &mut NoTrace)
+                    runner.follow_or(self.case.seed, &calm, Fallback::Seeded, &mut NoTrace)
                 }
                 Some(given) => {
                     let mut others = given.clone();
                     others.choices.remove(&choice.name);
-                    runner.follow(self.seed, &others, &mut NoTrace)
+                    runner.follow(self.case.seed, &others, &mut NoTrace)
                 }
             },
             Variation::WithoutStep(step) => {
-                let mut plan = (*self.plan).clone();
+                let mut plan = (*self.case.plan).clone();
                 plan.timeline.remove(*step);
-                let mut other = Runner::new(Arc::new(plan), self.behaviour);
+                let mut other = Runner::new(Arc::new(plan), self.case.behaviour);
                 match &self.given {
-                    None => other.run(self.seed, &mut NoTrace),
-                    Some(given) => other.follow(self.seed, given, &mut NoTrace),
+                    None => other.run(self.case.seed, &mut NoTrace),
+                    Some(given) => other.follow(self.case.seed, given, &mut NoTrace),
                 }
             }
         }

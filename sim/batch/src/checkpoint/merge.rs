@@ -12,23 +12,15 @@ impl<T: SavedWork> Checkpoint<T> {
     /// # Errors
     /// If they differ in anything but their seeds, or do not cover a range of seeds exactly once.
     pub fn merge(paths: &[PathBuf]) -> Result<Self, Error> {
-        let Checkpoint {
-            file,
-            origin,
-            state,
-        } = CheckpointFile::to_merge(&paths[0], &paths[0]).load::<T>()?;
-        let mut shards = vec![state];
+        let first = CheckpointFile::to_merge(&paths[0], &paths[0]).load::<T>()?;
+        let mut shards = vec![first.state];
         for path in &paths[1..] {
             let other = CheckpointFile::to_merge(path, &paths[0]);
-            shards.push(other.read_matching(&origin, &shards[0])?);
+            shards.push(other.read_matching(&first.origin, &shards[0])?);
         }
         let seeds = covered_seeds(paths.iter().zip(&shards).collect())?;
         let state = T::sum(shards, seeds)?;
-        Ok(Checkpoint {
-            file,
-            origin,
-            state,
-        })
+        Ok(Checkpoint { state, ..first })
     }
 }
 

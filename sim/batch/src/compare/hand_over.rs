@@ -23,22 +23,15 @@ impl HandOvers {
 
     /// Ends the hand-over of `node`, if it has one.
     pub(super) fn end_at_node(&mut self, node: NodeId, now: Time) {
-        let longest = &mut self.longest;
-        self.open.retain(|(owner, since)| {
-            let ends = *owner == node;
-            if ends {
-                *longest = (*longest).max(now.since(*since));
-            }
-            !ends
-        });
+        for (_, since) in self.open.extract_if(.., |(owner, _)| *owner == node) {
+            self.longest = self.longest.max(now.since(since));
+        }
     }
 
     /// Ends all hand-overs at `end` and returns the longest duration.
-    pub(super) fn finish(mut self, end: Time) -> Duration {
-        while let Some((node, _)) = self.open.first() {
-            self.end_at_node(*node, end);
-        }
-        self.longest
+    pub(super) fn finish(self, end: Time) -> Duration {
+        let open = self.open.iter().map(|(_, since)| end.since(*since));
+        open.fold(self.longest, Duration::max)
     }
 }
 

@@ -341,20 +341,9 @@ impl RunMetrics {
         &self.series
     }
 
-    /// Returns each client's longest time without a served read.
-    pub(crate) fn read_outages(&self) -> impl Iterator<Item = Duration> {
-        self.outages[ServiceKind::Read as usize]
-            .iter()
-            .copied()
-            .map(Duration)
-    }
-
-    /// Returns each client's longest time without a served write.
-    pub(crate) fn write_outages(&self) -> impl Iterator<Item = Duration> {
-        self.outages[ServiceKind::Write as usize]
-            .iter()
-            .copied()
-            .map(Duration)
+    /// Returns each client's longest outage of `kind`, in nanoseconds.
+    pub(crate) fn outages(&self, kind: ServiceKind) -> &[u64] {
+        &self.outages[kind as usize]
     }
 }
 

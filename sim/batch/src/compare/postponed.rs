@@ -52,15 +52,10 @@ impl Postponed {
         series: &mut SeriesTally,
         gone: impl Fn(&PostponedCommand) -> bool,
     ) {
-        let longest = &mut self.longest;
-        self.held.retain(|held| {
-            let gone = gone(held);
-            if gone {
-                *longest = (*longest).max(now.since(held.since));
-                series.postponed(held.since, now);
-            }
-            !gone
-        });
+        for held in self.held.extract_if(.., |held| gone(held)) {
+            self.longest = self.longest.max(now.since(held.since));
+            series.postponed(held.since, now);
+        }
     }
 
     /// Ends the remaining postponements at `end`. Returns their total number and the longest

@@ -10,7 +10,9 @@ use super::metrics::{Metric, RunMetrics};
 use super::report::{BehaviourColumn, MeanDifference, ScenarioComparison, Spread};
 use super::series::SeriesTally;
 use crate::checkpoint::ScenarioRef;
-use rebound_sim::results::{GroupTally, RunReport, SeedList, StepSummary, Verdict, Verdicts};
+use rebound_sim::results::{
+    GroupTally, RunReport, SeedList, ServiceKind, StepSummary, Verdict, Verdicts,
+};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -183,11 +185,11 @@ impl SavedComparison {
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
                 values.push(measures.value(metric));
             }
-            for outage in measures.read_outages() {
-                *column.read_outages.entry(outage.as_nanos()).or_default() += 1;
+            for outage in measures.outages(ServiceKind::Read) {
+                *column.read_outages.entry(*outage).or_default() += 1;
             }
-            for outage in measures.write_outages() {
-                *column.write_outages.entry(outage.as_nanos()).or_default() += 1;
+            for outage in measures.outages(ServiceKind::Write) {
+                *column.write_outages.entry(*outage).or_default() += 1;
             }
             match report.verdict {
                 Verdict::Clean => column.verdicts.clean += 1,

@@ -48,25 +48,12 @@ impl AffectedClient {
     }
 }
 
-/// A sink that records when the command is issued.
-struct IssueTimeSink<'w> {
-    affected: &'w mut AffectedClient,
-    plan: &'w Plan,
-}
+/// A sink that passes each record to a closure.
+struct FnSink<F>(F);
 
-impl Sink for IssueTimeSink<'_> {
+impl<F: FnMut(&Record)> Sink for FnSink<F> {
     fn record(&mut self, record: &Record) {
-        if let Event::Client(client, client::ClientEvent::Issued { command, .. }) = record.event
-            && self.affected.issued.is_none()
-            && self
-                .affected
-                .command
-                .as_ref()
-                .is_some_and(|(number, _)| *number == command)
-            && self.plan.client_name(client) == self.affected.name
-        {
-            self.affected.issued = Some(record.at);
-        }
+        self.0(record);
     }
 }
 
@@ -83,20 +70,26 @@ pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Ed
     let Some((mut affected, plan)) = affected_client(search) else {
         return Vec::new();
     };
-    let mut watch = IssueTimeSink {
-        affected: &mut affected,
-        plan: &plan,
-    };
+    let mut watch = FnSink(|record: &Record| {
+        if let Event::Client(client, client::ClientEvent::Issued { command, .. }) = record.event
+            && affected.issued.is_none()
+            && affected
+                .command
+                .as_ref()
+                .is_some_and(|(number, _)| *number == command)
+            && plan.client_name(client) == affected.name
+        {
+            affected.issued = Some(record.at);
+        }
+    });
     Runner::new(Arc::clone(&plan), plan.behaviour).follow(0, &best.choices, &mut watch);
     let own = Arc::new(rename_client_choices(&best.choices, &affected.name));
     let mut edits = Vec::new();
     for others in [false, true] {
         for scenario in scenarios {
             let mut add = |group: Value, choices: &Arc<Schedule>| {
-                edits.push(Edit::Run(Candidate {
-                    scenario: affected.replace_group(scenario, group, others),
-                    choices: Arc::clone(choices),
-                }));
+                let scenario = affected.replace_group(scenario, group, others);
+                edits.push(Edit::run(scenario, choices));
             };
             for (group, commands) in affected.groups(scenario) {
                 add(group, &affected.same_key(&best.choices, commands));
@@ -107,20 +100,6 @@ pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Ed
     edits
 }
 
-/// A sink that records when a role or failover state changes, or a fault begins or ends.
-#[derive(Default)]
-struct ChangeTimeSink(BTreeSet<Time>);
-
-impl Sink for ChangeTimeSink {
-    fn record(&mut self, record: &Record) {
-        if let Event::Node(_, ServerEvent::Role { .. } | ServerEvent::Failover { .. })
-        | Event::Fault { .. } = record.event
-        {
-            self.0.insert(record.at);
-        }
-    }
-}
-
 /// Returns the first instants at which a run changes state. It skips the start-up, which is the
 /// same without clients.
 fn change_times(run: &Candidate) -> BTreeSet<Time> {
@@ -129,10 +108,16 @@ fn change_times(run: &Candidate) -> BTreeSet<Time> {
         return BTreeSet::new();
     };
     let behaviour = plan.behaviour;
-    let mut changes = ChangeTimeSink::default();
-    Runner::new(Arc::new(plan), behaviour).follow(0, &run.choices, &mut changes);
+    let mut changes = BTreeSet::new();
+    let mut watch = FnSink(|record: &Record| {
+        if let Event::Node(_, ServerEvent::Role { .. } | ServerEvent::Failover { .. })
+        | Event::Fault { .. } = record.event
+        {
+            changes.insert(record.at);
+        }
+    });
+    Runner::new(Arc::new(plan), behaviour).follow(0, &run.choices, &mut watch);
     let later = changes
-        .0
         .into_iter()
         .filter(|at| *at > Time::ZERO + Duration::millis(10));
     later.take(MOST).collect()
@@ -203,15 +188,10 @@ pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec
     let mut arrivals = recorded.clone();
     arrivals.choices.retain(|name, _| name.what == "arrival");
     let choices = [Arc::default(), Arc::new(arrivals)];
-    let run = |choices: &Arc<Schedule>, scenario: &Value| {
-        Edit::Run(Candidate {
-            scenario: scenario.clone(),
-            choices: Arc::clone(choices),
-        })
-    };
+
     let each = choices
         .iter()
-        .flat_map(|choices| [scenario, &writing].map(|one| run(choices, one)));
+        .flat_map(|choices| [scenario, &writing].map(|one| Edit::run(one.clone(), choices)));
     each.collect()
 }
 
@@ -289,8 +269,7 @@ pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
         for kind in kinds.unwrap_or_else(|| vec!["get".to_owned(), "set".to_owned()]) {
             let mut scenario = best.scenario.clone();
             scenario["clients"][index]["workload"]["mix"] = json!({kind: 1});
-            let choices = Arc::clone(&choices);
-            edits.push(Edit::Run(Candidate { scenario, choices }));
+            edits.push(Edit::run(scenario, &choices));
         }
     }
     edits

@@ -28,20 +28,21 @@ pub(super) enum Edit {
 }
 
 impl Edit {
+    /// Returns the edit that replaces both the scenario and the choices.
+    pub fn run(scenario: Value, choices: &Arc<Schedule>) -> Edit {
+        let choices = Arc::clone(choices);
+        Edit::Run(Candidate { scenario, choices })
+    }
+
     pub fn apply(&self, best: &Candidate) -> Candidate {
-        let scenario = match self {
-            Edit::Without(place) => without(&best.scenario, place),
-            Edit::With(place, part) => with(&best.scenario, place, part.clone()),
-            Edit::Scenario(scenario) => scenario.clone(),
-            Edit::Choices(_) | Edit::Reset(_) => best.scenario.clone(),
+        let same_choices = |scenario| (scenario, Arc::clone(&best.choices));
+        let (scenario, choices) = match self {
+            Edit::Without(path) => same_choices(without(&best.scenario, path)),
+            Edit::With(path, part) => same_choices(with(&best.scenario, path, part.clone())),
+            Edit::Scenario(scenario) => same_choices(scenario.clone()),
+            Edit::Choices(choices) => (best.scenario.clone(), Arc::clone(choices)),
+            Edit::Reset(set) => (best.scenario.clone(), Arc::new(set.without(&best.choices))),
             Edit::Run(run) => return run.clone(),
-        };
-        let choices = match self {
-            Edit::Choices(choices) => Arc::clone(choices),
-            Edit::Reset(set) => Arc::new(set.without(&best.choices)),
-            Edit::Without(_) | Edit::With(..) | Edit::Scenario(_) | Edit::Run(_) => {
-                Arc::clone(&best.choices)
-            }
         };
         Candidate { scenario, choices }
     }
@@ -149,16 +150,10 @@ pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
     for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
         let workload = group.get("workload").and_then(Value::as_object);
         if workload.is_none_or(|workload| !workload.contains_key("commands")) {
-            for commands in [1, 2, 5, 20, 100] {
-                let limited = limited(group, commands);
-                edits.push(Edit::With(
-                    vec![
-                        PathSegment::Member("clients".to_owned()),
-                        PathSegment::Element(index),
-                    ],
-                    limited,
-                ));
-            }
+            let clients = PathSegment::Member("clients".to_owned());
+            let path = vec![clients, PathSegment::Element(index)];
+            let with_limit = |commands| Edit::With(path.clone(), limited(group, commands));
+            edits.extend([1, 2, 5, 20, 100].map(with_limit));
         }
     }
     edits
@@ -202,29 +197,15 @@ fn fewer(number: u64) -> impl Iterator<Item = u64> {
 pub(super) fn times(best: &Candidate) -> Vec<Edit> {
     let mut edits = joint_time_edits(&best.scenario);
     for place in places(&best.scenario) {
-        match at(&best.scenario, &place) {
-            Some(Value::String(text)) if !is_fixed(&place) => {
-                let Ok(time) = Duration::parse(text) else {
-                    continue;
-                };
-                let simpler = simpler(time)
-                    .into_iter()
-                    .map(|time| Edit::With(place.clone(), json!(time)));
-                edits.extend(simpler);
-            }
-            Some(Value::Object(shape)) => {
-                if let Some(value) = one_value(shape) {
-                    edits.push(Edit::With(place, value));
-                }
-            }
-            Some(
-                Value::Null
-                | Value::Bool(_)
-                | Value::Number(_)
-                | Value::String(_)
-                | Value::Array(_),
-            )
-            | None => {}
+        let value = at(&best.scenario, &place);
+        if let Some(Value::String(text)) = value
+            && !is_fixed(&place)
+            && let Ok(time) = Duration::parse(text)
+        {
+            let with_time = |time| Edit::With(place.clone(), json!(time));
+            edits.extend(simpler(time).into_iter().map(with_time));
+        } else if let Some(Value::Object(shape)) = value {
+            edits.extend(one_value(shape).map(|value| Edit::With(place, value)));
         }
     }
     edits

@@ -31,11 +31,10 @@ pub(super) fn scenario(run: &Candidate, same: &FindingSignature, case: &RunSpec)
     let mut scenario = run.scenario.clone();
     // A name may have 64 characters, and the suffix takes up to 26.
     let stem: String = origin.chars().take(38).collect();
-    scenario["name"] = json!(format!("{stem}-seed-{}", seed));
+    scenario["name"] = json!(format!("{stem}-seed-{seed}"));
     scenario["description"] = json!(description(run, same));
     scenario["source"] = json!(format!(
-        "Shrunk from {}, seed {}, under {}.",
-        origin, seed, behaviour
+        "Shrunk from {origin}, seed {seed}, under {behaviour}."
     ));
     scenario["choices"] = json!(*run.choices);
     scenario["behaviour"] = json!(case.behaviour.name_in_scenarios());

@@ -78,17 +78,12 @@ impl<'o> Shrinker<'o> {
             let Some(left) = all.get(next..).filter(|left| !left.is_empty()) else {
                 return Ok(kept);
             };
-            match self.first(left)? {
+            match self.first_within(left, self.size_limit())? {
                 // The kept edit drops out of the list, so its successor has this index.
                 Some(place) => (next, kept) = (next + place, true),
                 None => return Ok(kept),
             }
         }
-    }
-
-    /// Keeps the first of `edits` that reproduces the finding, and returns its index.
-    pub fn first(&mut self, edits: &[Edit]) -> Result<Option<usize>, Interruption> {
-        self.first_within(edits, self.size_limit())
     }
 
     /// Returns the size limit for a candidate. It allows some extra events, because removing a part

@@ -111,7 +111,16 @@ pub fn swarm(
         options.seeds.0.clone(),
     );
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let mut collector = SwarmCollector::new(options, observer);
+    let mut collector = SwarmCollector {
+        tally: SweepTally::default(),
+        without_new: 0,
+        round: Vec::new(),
+        progress: SweepProgress::default(),
+        began: Instant::now(),
+        max_time: options.max_time,
+        observer,
+        stopped: false,
+    };
     let mut finds = FindingLog::default();
     while !collector.stopped
         && !collector.is_covered(options)
@@ -157,20 +166,7 @@ struct SwarmCollector<'o, O> {
     stopped: bool,
 }
 
-impl<'o, O: Observer<SweepProgress>> SwarmCollector<'o, O> {
-    fn new(options: &SwarmOptions, observer: &'o mut O) -> SwarmCollector<'o, O> {
-        SwarmCollector {
-            tally: SweepTally::default(),
-            without_new: 0,
-            round: Vec::new(),
-            progress: SweepProgress::default(),
-            began: Instant::now(),
-            max_time: options.max_time,
-            observer,
-            stopped: false,
-        }
-    }
-
+impl<O: Observer<SweepProgress>> SwarmCollector<'_, O> {
     fn is_covered(&self, options: &SwarmOptions) -> bool {
         options
             .until_covered

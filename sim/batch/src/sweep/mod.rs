@@ -116,7 +116,7 @@ pub fn sweep(
         observer,
     };
     let counters = collector.counters;
-    let result = match collector.report_progress() {
+    let result = match collector.observer.progress(&collector.progress()) {
         ControlFlow::Break(()) => Ok(()),
         ControlFlow::Continue(()) => Pool::new(threads, ResultOrder::AsDone).run(
             chunks,
@@ -158,11 +158,6 @@ impl<O: Observer<SweepProgress>> SweepCollector<'_, O> {
             elapsed: self.began.elapsed(),
         }
     }
-
-    fn report_progress(&mut self) -> ControlFlow<()> {
-        let progress = self.progress();
-        self.observer.progress(&progress)
-    }
 }
 
 impl<O: Observer<SweepProgress>> Collector<ChunkResult> for SweepCollector<'_, O> {
@@ -173,7 +168,7 @@ impl<O: Observer<SweepProgress>> Collector<ChunkResult> for SweepCollector<'_, O
     }
 
     fn tick(&mut self) -> ControlFlow<()> {
-        let flow = self.report_progress();
+        let flow = self.observer.progress(&self.progress());
         self.checkpointer.save_if_due(self.observer);
         match self.max_time {
             Some(limit) if self.began.elapsed() >= limit => ControlFlow::Break(()),

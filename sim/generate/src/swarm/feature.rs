@@ -1,14 +1,16 @@
 //! The kinds of injection.
 
 use rebound_sim::scenario::Plan;
+use strum::{EnumIter, IntoEnumIterator};
 
 use crate::actions::FAULTS;
 
 /// A kind of fault or operator action. Swarm testing calls it a feature, which a test may include
 /// or omit.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter)]
 pub enum Feature {
     /// A fault, as scenarios name it.
+    #[strum(disabled)]
     Fault(&'static str),
     /// A node is cut off from the other servers, but not from its clients.
     Partition,
@@ -48,25 +50,10 @@ pub enum Feature {
 
 impl Feature {
     pub(super) fn all() -> impl Iterator<Item = Feature> {
-        FAULTS.into_iter().map(Feature::Fault).chain([
-            Feature::Partition,
-            Feature::Newcomers,
-            Feature::Failover,
-            Feature::Force,
-            Feature::Abort,
-            Feature::ReplicaOf,
-            Feature::SwitchOver,
-            Feature::Takeover,
-            Feature::Resharding,
-            Feature::Membership,
-            Feature::ClientPause,
-            Feature::ClientKill,
-            Feature::ConfigSet,
-            Feature::Shutdown,
-            Feature::SentinelFault,
-            Feature::SentinelFailover,
-            Feature::SentinelReset,
-        ])
+        FAULTS
+            .into_iter()
+            .map(Feature::Fault)
+            .chain(Feature::iter())
     }
 
     /// Returns the name that reports and files use.

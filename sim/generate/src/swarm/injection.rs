@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::Feature;
 use super::start::{InjectionStart, format_duration};
-use crate::actions::DurationField;
+use crate::actions::set_duration;
 
 /// One addition to a scenario: a fault, some clients, or a sequence of operator commands.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,7 +27,7 @@ pub(super) struct InjectedAction {
     /// The action without its duration. For newcomers, their group without name and arrival.
     pub(super) what: Value,
     /// The duration and the field that holds it, unless the action is instantaneous.
-    pub(super) lasts: Option<(DurationField, u64)>,
+    pub(super) lasts: Option<u64>,
 }
 
 impl InjectedAction {
@@ -44,8 +44,8 @@ impl InjectedAction {
         InjectedAction { later, ..self }
     }
 
-    pub(super) fn lasting(self, length: DurationField, nanos: u64) -> InjectedAction {
-        let lasts = Some((length, nanos));
+    pub(super) fn lasting(self, nanos: u64) -> InjectedAction {
+        let lasts = Some(nanos);
         InjectedAction { lasts, ..self }
     }
 }
@@ -65,10 +65,10 @@ impl Injection {
             let (mut item, at) = self.moment.item(step.later, end);
             item["do"] = step.what.clone();
             item["may_fail"] = Value::Bool(true);
-            if let Some((length, lasts)) = step.lasts {
+            if let Some(lasts) = step.lasts {
                 // A timed fault must end before the healing phase.
                 let most = end - at.unwrap_or(0);
-                length.set(&mut item["do"], format_duration(lasts.min(most)));
+                set_duration(&mut item["do"], format_duration(lasts.min(most)));
             }
             item
         })

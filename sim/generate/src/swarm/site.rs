@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::injection::InjectedAction;
 use super::start::{format_duration, long_duration, short_delay};
 use super::{Feature, Scene};
-use crate::actions::{DurationField, fault_of};
+use crate::actions::fault_of;
 use crate::draw::Draw;
 
 /// The maximum number of clients in one injection.
@@ -73,8 +73,8 @@ impl InjectionSite<'_> {
                     self.sentinel(draw)
                 };
                 let kind = draw.one_of(&["pause", "crash", "host_down"]);
-                let (action, length) = fault_of(kind, &who, Default::default(), draw);
-                vec![InjectedAction::new(action).lasting(length, self.length(draw))]
+                let action = fault_of(kind, &who, Default::default(), draw);
+                vec![InjectedAction::new(action).lasting(self.length(draw))]
             }
             Feature::SentinelFailover => {
                 let sentinels = self.plan.sentinel.as_ref();
@@ -147,7 +147,7 @@ impl InjectionSite<'_> {
             3..7 if is_replicated => (other, node),
             _ => (node, other),
         };
-        let (mut action, length) = fault_of(kind, node, (from.to_owned(), to.to_owned()), draw);
+        let mut action = fault_of(kind, node, (from.to_owned(), to.to_owned()), draw);
         let fields = &mut action[kind];
         if fields.get("from").is_some() && draw.once_in(3) {
             fields["both_ways"] = json!(true);
@@ -155,7 +155,7 @@ impl InjectionSite<'_> {
         if kind == "crash" && draw.once_in(3) {
             InjectedAction::new(action)
         } else {
-            InjectedAction::new(action).lasting(length, self.length(draw))
+            InjectedAction::new(action).lasting(self.length(draw))
         }
     }
 
@@ -164,8 +164,7 @@ impl InjectionSite<'_> {
         let mut others: Vec<&str> = others.map(|node| self.name(node)).collect();
         others.extend(self.plan.sentinel.as_ref().map(|_| "sentinel"));
         let cut = json!({"from": others, "to": self.name(self.node), "both_ways": true});
-        InjectedAction::new(json!({"cut": cut}))
-            .lasting(DurationField::Field("lasts"), self.length(draw))
+        InjectedAction::new(json!({"cut": cut})).lasting(self.length(draw))
     }
 
     /// Returns copies of the scenario's clients that issue a few commands, starting at the node or

@@ -114,13 +114,9 @@ impl SweepTally {
         self.causes.add(seed, run);
         StepSummary::add_run(&mut self.steps, seed, &run.steps);
         self.add_limits(run.stopped.clone(), &run.checks_off);
-        self.add_sums(
-            &run.hops,
-            &run.bounces,
-            &run.commands,
-            &run.clients,
-            &run.errors,
-        );
+        self.add_hops(&run.hops, &run.bounces);
+        self.commands.add(&run.commands);
+        self.add_clients(&run.clients, &run.errors);
         self.add_resyncs(&run.resyncs);
         self.connections_opened += run.connections_opened;
         self.add_writes(&run.writes);
@@ -148,13 +144,9 @@ impl SweepTally {
         self.causes.merge(other.causes);
         StepSummary::merge_all(&mut self.steps, other.steps);
         self.add_limits(other.stopped, &other.checks_off);
-        self.add_sums(
-            &other.hops,
-            &other.bounces,
-            &other.commands,
-            &other.clients,
-            &other.errors,
-        );
+        self.add_hops(&other.hops, &other.bounces);
+        self.commands.add(&other.commands);
+        self.add_clients(&other.clients, &other.errors);
         self.add_groups(&other.groups);
         self.add_resyncs(&other.resyncs);
         self.connections_opened += other.connections_opened;
@@ -205,25 +197,16 @@ impl SweepTally {
         self.writes.duplicated += writes.duplicated;
     }
 
-    fn add_sums(
-        &mut self,
-        hops: &Hops,
-        bounces: &Bounces,
-        commands: &CommandCounts,
-        clients: &ClientCounts,
-        errors: &BTreeMap<String, u64>,
-    ) {
+    fn add_hops(&mut self, hops: &Hops, bounces: &Bounces) {
         self.hops.total += hops.total;
         self.hops.max_chain = self.hops.max_chain.max(hops.max_chain);
-        if self.hops.histogram.len() < hops.histogram.len() {
-            self.hops.histogram.resize(hops.histogram.len(), 0);
-        }
-        for (sum, more) in self.hops.histogram.iter_mut().zip(&hops.histogram) {
-            *sum += more;
-        }
+        let histogram = hops.histogram.iter().copied();
+        add_buckets(&mut self.hops.histogram, histogram.enumerate());
         self.bounces.total += bounces.total;
         self.bounces.max = self.bounces.max.max(bounces.max);
-        self.commands.add(commands);
+    }
+
+    fn add_clients(&mut self, clients: &ClientCounts, errors: &BTreeMap<String, u64>) {
         self.clients.total += clients.total;
         self.clients.flagged += clients.flagged;
         add_counts(&mut self.errors, errors);

@@ -91,12 +91,6 @@ pub struct Toggle {
     pub enabled: bool,
 }
 
-impl Default for Toggle {
-    fn default() -> Self {
-        Toggle { enabled: true }
-    }
-}
-
 /// The settings of `bounce`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -106,15 +100,6 @@ pub struct BounceConfig {
     pub enabled: bool,
     /// The maximum number of consecutive redirects of one command.
     pub max_hops: u32,
-}
-
-impl Default for BounceConfig {
-    fn default() -> Self {
-        BounceConfig {
-            enabled: true,
-            max_hops: 1,
-        }
-    }
 }
 
 /// The settings of `two-primaries`.
@@ -128,15 +113,6 @@ pub struct TwoPrimariesConfig {
     pub allowed_for: Duration,
 }
 
-impl Default for TwoPrimariesConfig {
-    fn default() -> Self {
-        TwoPrimariesConfig {
-            enabled: true,
-            allowed_for: Duration::ZERO,
-        }
-    }
-}
-
 /// The settings of `no-primary`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -146,15 +122,6 @@ pub struct NoPrimaryConfig {
     pub enabled: bool,
     /// The longest allowed time without a primary.
     pub allowed_for: Duration,
-}
-
-impl Default for NoPrimaryConfig {
-    fn default() -> Self {
-        NoPrimaryConfig {
-            enabled: true,
-            allowed_for: Duration::secs(5),
-        }
-    }
 }
 
 /// The settings of `orphaned-replica`.
@@ -170,15 +137,6 @@ pub struct OrphanedReplicaConfig {
     pub allowed_for: Duration,
 }
 
-impl Default for OrphanedReplicaConfig {
-    fn default() -> Self {
-        OrphanedReplicaConfig {
-            enabled: true,
-            allowed_for: Duration::secs(10),
-        }
-    }
-}
-
 /// The settings of `stuck-client`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -189,15 +147,6 @@ pub struct StuckClientConfig {
     /// The time within which a command must complete, counted from the healing of the last fault or
     /// from its issue, whichever is later.
     pub within: Duration,
-}
-
-impl Default for StuckClientConfig {
-    fn default() -> Self {
-        StuckClientConfig {
-            enabled: true,
-            within: Duration::secs(10),
-        }
-    }
 }
 
 /// The settings of `lost-message`.
@@ -212,15 +161,6 @@ pub struct LostMessageConfig {
     pub within: Duration,
 }
 
-impl Default for LostMessageConfig {
-    fn default() -> Self {
-        LostMessageConfig {
-            enabled: true,
-            within: Duration::secs(1),
-        }
-    }
-}
-
 /// The settings of `error-surfaced`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -230,15 +170,6 @@ pub struct ErrorSurfacedConfig {
     pub enabled: bool,
     /// The error codes to ignore: `READONLY`, `UNBLOCKED`, `REDIRECT`, `TIMEOUT`, …
     pub ignore: Vec<String>,
-}
-
-impl Default for ErrorSurfacedConfig {
-    fn default() -> Self {
-        ErrorSurfacedConfig {
-            enabled: true,
-            ignore: Vec::new(),
-        }
-    }
 }
 
 /// The settings of `connection-storm`.
@@ -252,16 +183,6 @@ pub struct ConnectionStormConfig {
     pub max_opened: u32,
     /// The length of the sliding window.
     pub within: Duration,
-}
-
-impl Default for ConnectionStormConfig {
-    fn default() -> Self {
-        ConnectionStormConfig {
-            enabled: true,
-            max_opened: 50,
-            within: Duration::secs(1),
-        }
-    }
 }
 
 /// The settings of `stale-redirect`.
@@ -287,16 +208,6 @@ pub struct ThunderingHerdConfig {
     pub max_requests: u32,
     /// The length of the sliding window.
     pub within: Duration,
-}
-
-impl Default for ThunderingHerdConfig {
-    fn default() -> Self {
-        ThunderingHerdConfig {
-            enabled: false,
-            max_requests: 1000,
-            within: Duration::millis(10),
-        }
-    }
 }
 
 /// The settings of `early-unblock`.
@@ -330,4 +241,29 @@ pub struct LinearizabilityConfig {
     /// Also checks the reads of clients that have sent `READONLY`, although they accept stale
     /// reads.
     pub readonly_clients: bool,
+}
+
+/// Implements `Default` for each struct, with the given value.
+macro_rules! defaults {
+    ($($config:ident $fields:tt,)*) => {
+        $(impl Default for $config {
+            fn default() -> Self {
+                $config $fields
+            }
+        })*
+    };
+}
+
+// The checks that are not listed here are off by default.
+defaults! {
+    Toggle { enabled: true },
+    BounceConfig { enabled: true, max_hops: 1 },
+    TwoPrimariesConfig { enabled: true, allowed_for: Duration::ZERO },
+    NoPrimaryConfig { enabled: true, allowed_for: Duration::secs(5) },
+    OrphanedReplicaConfig { enabled: true, allowed_for: Duration::secs(10) },
+    StuckClientConfig { enabled: true, within: Duration::secs(10) },
+    LostMessageConfig { enabled: true, within: Duration::secs(1) },
+    ErrorSurfacedConfig { enabled: true, ignore: Vec::new() },
+    ConnectionStormConfig { enabled: true, max_opened: 50, within: Duration::secs(1) },
+    ThunderingHerdConfig { enabled: false, max_requests: 1000, within: Duration::millis(10) },
 }

@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::check_config::CheckConfig;
 use super::check_id::CheckId;
+use super::plan::{ExpectedVerdict, TriggerMessage};
 use super::string_or_object::{
     ArrivalWindow, BehaviourName, ConfigOverrides, Ends, Latency, NameList, PolicyChoice,
 };
@@ -330,9 +331,9 @@ pub struct TriggerSpec {
     /// It takes on this role.
     pub becomes: Option<RoleName>,
     /// It is about to send this; the action comes first, so a cut or a reset affects the message.
-    pub sends: Option<HandoverMessage>,
+    pub sends: Option<TriggerMessage>,
     /// It has received this and has not yet answered.
-    pub receives: Option<HandoverMessage>,
+    pub receives: Option<TriggerMessage>,
     /// The Sentinel's log has this event, such as `+switch-master`.
     pub says: Option<String>,
     /// It has logged a line that contains this text. Needs real servers.
@@ -364,18 +365,6 @@ pub enum RoleName {
     Primary,
     /// A replica.
     Replica,
-}
-
-/// A message of the hand-over.
-#[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum HandoverMessage {
-    /// `PING` of the handshake.
-    HandshakePing,
-    /// `PSYNC … FAILOVER`.
-    PsyncFailover,
-    /// The answer to `PSYNC … FAILOVER`.
-    PsyncFailoverReply,
 }
 
 /// An action: an object with exactly one key.
@@ -614,7 +603,7 @@ pub struct ExpectationSpec {
     /// The behaviours it applies to. Default: the scenario's.
     pub behaviours: Option<Vec<BehaviourName>>,
     /// The expected share of flagged runs.
-    pub verdict: ExpectedRuns,
+    pub verdict: ExpectedVerdict,
     /// Checks that have a finding in every flagged run.
     #[serde(default)]
     pub findings: Vec<CheckId>,
@@ -625,21 +614,4 @@ pub struct ExpectationSpec {
     pub max_chain: Option<u32>,
     /// The longest chain of redirects that some run must reach.
     pub min_max_chain: Option<u32>,
-}
-
-/// The expected share of flagged runs.
-#[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum ExpectedRuns {
-    /// No run is flagged.
-    Clean,
-    /// Every run is flagged.
-    Flagged,
-    /// The share of flagged runs is within a range.
-    Share {
-        /// The minimum, out of a thousand.
-        least_per_mille: u32,
-        /// The maximum, out of a thousand.
-        most_per_mille: u32,
-    },
 }

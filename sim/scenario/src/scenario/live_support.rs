@@ -1,8 +1,6 @@
 //! The limits of live runs: the parts of a scenario that cannot run on real servers in real time.
 
-use super::plan::{
-    Action, NodePlan, PathFault, Paths, Plan, Selector, SentinelAction, StepTiming, Trigger,
-};
+use super::plan::{Action, NodePlan, PathFault, Paths, Plan, Selector, SentinelAction};
 use super::request::request;
 use super::resolve::is_default_latency;
 use rebound_engine::{Distribution, Duration, Fallback, Probability};
@@ -114,15 +112,9 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveObstacle> {
         }
     }
     for (place, item) in plan.timeline.iter().enumerate() {
-        if let StepTiming::When {
-            trigger: Trigger::Real(_),
-            ..
-        } = item.occasion
-        {
-            refuse(
-                format!("timeline[{place}]"),
-                "this trigger fires only in virtual time",
-            );
+        if item.waits_for_real_server() {
+            let why = "this trigger fires only in virtual time";
+            refuse(format!("timeline[{place}]"), why);
         }
     }
     for (place, spec) in plan.faults.specs.iter().enumerate() {
@@ -164,26 +156,15 @@ fn node_obstacles(node: &NodePlan) -> Vec<String> {
         ));
     }
     let config = &node.config;
-    for (name, on, why) in [
-        (
-            "requirepass",
-            config.requirepass,
-            "passwords are not supported",
-        ),
-        (
-            "primaryauth",
-            config.primaryauth,
-            "passwords are not supported",
-        ),
-        (
-            "dual-channel-replication-enabled",
-            config.dual_channel_replication_enabled,
-            "the proxies do not support dual-channel replication",
-        ),
-    ] {
-        if on {
-            found.push(format!("{name}: {why}"));
-        }
+    if config.requirepass {
+        found.push("requirepass: passwords are not supported".to_owned());
+    }
+    if config.primaryauth {
+        found.push("primaryauth: passwords are not supported".to_owned());
+    }
+    if config.dual_channel_replication_enabled {
+        let why = "the proxies do not support dual-channel replication";
+        found.push(format!("dual-channel-replication-enabled: {why}"));
     }
     let defaults = Config::default().machine_times();
     for ((name, own), (_, default)) in config.machine_times().into_iter().zip(defaults) {

@@ -13,6 +13,8 @@ use rebound_server::sentinel::{
 use rebound_server::valkey::{
     Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, HashSlot, NodeId,
 };
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
@@ -236,8 +238,9 @@ pub enum Trigger {
     Real(u16),
 }
 
-/// A message of the hand-over that a step can wait for.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+/// A message of the hand-over.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename = "HandoverMessage", rename_all = "kebab-case")]
 pub enum TriggerMessage {
     /// `PING` of the handshake.
     HandshakePing,
@@ -383,18 +386,25 @@ pub struct Expectation {
     pub min_max_chain: Option<u32>,
 }
 
-/// A verdict that a sweep is expected to give.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+/// The expected share of flagged runs.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(
+    rename = "ExpectedRuns",
+    rename_all = "kebab-case",
+    deny_unknown_fields
+)]
 pub enum ExpectedVerdict {
-    /// Every run is clean.
+    /// No run is flagged.
     Clean,
     /// Every run is flagged.
     Flagged,
     /// The share of flagged runs is within a range.
     Share {
-        /// The minimum, in thousandths.
+        /// The minimum, out of a thousand.
+        #[serde(rename = "least_per_mille")]
         least: u32,
-        /// The maximum, in thousandths.
+        /// The maximum, out of a thousand.
+        #[serde(rename = "most_per_mille")]
         most: u32,
     },
 }

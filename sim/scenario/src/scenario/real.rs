@@ -1,6 +1,6 @@
 //! The parts of a plan that only real servers use.
 
-use super::{Action, Plan, StepTiming, Trigger};
+use super::{Action, Plan, StepTiming, TimelineItem, Trigger};
 use rebound_server::sentinel::InstanceId;
 
 /// A line of a configuration file: a name and its value as the server will parse it.
@@ -42,21 +42,25 @@ impl std::fmt::Display for Condition {
     }
 }
 
+impl TimelineItem {
+    /// Returns `true` if the step's trigger is a [`Condition`].
+    pub(super) fn waits_for_real_server(&self) -> bool {
+        let StepTiming::When { trigger, .. } = self.occasion else {
+            return false;
+        };
+        matches!(trigger, Trigger::Real(_))
+    }
+}
+
 impl Plan {
     /// Returns the JSON path of the first step that the model cannot perform, such as
     /// `timeline[2]`.
     pub fn needs_real_servers(&self) -> Option<String> {
         let jumps = |action: &Action| matches!(action, Action::JumpClock(..));
-        let step = self.timeline.iter().position(|item| {
-            let waits = matches!(
-                item.occasion,
-                StepTiming::When {
-                    trigger: Trigger::Real(_),
-                    ..
-                }
-            );
-            waits || jumps(&item.action)
-        });
+        let step = self
+            .timeline
+            .iter()
+            .position(|item| item.waits_for_real_server() || jumps(&item.action));
         let fault = || {
             self.faults
                 .specs

@@ -212,13 +212,7 @@ impl JsonSchema for Ends {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        json_schema!({
-            "description": "The name of a host or set of hosts, or a list of names for their union.",
-            "anyOf": [
-                {"type": "string"},
-                {"type": "array", "items": {"type": "string"}, "minItems": 1}
-            ]
-        })
+        names_schema("The name of a host or set of hosts, or a list of names for their union.")
     }
 }
 
@@ -228,14 +222,15 @@ impl JsonSchema for NameList {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        json_schema!({
-            "description": "A node's name, or a list of names that is used in turn.",
-            "anyOf": [
-                {"type": "string"},
-                {"type": "array", "items": {"type": "string"}, "minItems": 1}
-            ]
-        })
+        names_schema("A node's name, or a list of names that is used in turn.")
     }
+}
+
+fn names_schema(description: &str) -> Schema {
+    json_schema!({
+        "description": description,
+        "anyOf": [{"type": "string"}, {"type": "array", "items": {"type": "string"}, "minItems": 1}]
+    })
 }
 
 /// A client policy: a preset with overrides.

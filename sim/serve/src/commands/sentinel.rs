@@ -148,23 +148,17 @@ pub(super) fn primary(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerR
 }
 
 pub(super) fn replicas(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    check_name(call)?;
-    Ok(Frame::array(
-        survey
-            .replicas
-            .iter()
-            .map(|entry| describe(call, survey, entry)),
-    ))
+    describe_all(call, survey, &survey.replicas)
 }
 
 pub(super) fn sentinels(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
+    describe_all(call, survey, &survey.sentinels)
+}
+
+fn describe_all(call: &CommandCall, survey: &Survey, entries: &[InstanceInfo]) -> HandlerResult {
     check_name(call)?;
-    Ok(Frame::array(
-        survey
-            .sentinels
-            .iter()
-            .map(|entry| describe(call, survey, entry)),
-    ))
+    let described = entries.iter().map(|entry| describe(call, survey, entry));
+    Ok(Frame::array(described))
 }
 
 pub(super) fn address(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {

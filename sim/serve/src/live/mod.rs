@@ -176,24 +176,17 @@ impl LiveServer {
             live,
             &mut ServerCommentary::new(&setting, &line_sink, start_time),
         );
-        let (
-            digest,
-            LiveFrontend {
-                mut sockets,
-                progress,
-                ..
-            },
-        ) = (bridge.digest(), bridge.frontend);
-        sockets.flush();
-        progress.failure.map_or(Ok(()), Err)?;
+        let (digest, mut live) = (bridge.digest(), bridge.frontend);
+        live.sockets.flush();
+        live.progress.failure.map_or(Ok(()), Err)?;
         Ok(ServeOutcome {
             session: Session {
                 setting: setting.clone(),
-                steps: progress.steps,
+                steps: live.progress.steps,
                 digest,
             },
-            turned_away: sockets.turned_away,
-            late: progress.late,
+            turned_away: live.sockets.turned_away,
+            late: live.progress.late,
         })
     }
 }

@@ -49,14 +49,12 @@ impl Session {
         };
         let bridge = Bridge::run(&setting, replay, &mut NoTrace);
         let (digest, received) = (bridge.digest(), bridge.frontend.received);
-        Ok((
-            Session {
-                setting,
-                steps,
-                digest,
-            },
-            received,
-        ))
+        let session = Session {
+            setting,
+            steps,
+            digest,
+        };
+        Ok((session, received))
     }
 
     /// Returns the plan that reproduces this session when run with its seed and behaviour, and the
@@ -64,15 +62,11 @@ impl Session {
     ///
     /// Returns `None` if the servers' replies differ from the recorded ones.
     pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireReport)> {
-        let Session {
-            setting,
-            steps,
-            digest,
-        } = self;
+        let (setting, steps) = (self.setting, self.steps);
         let mut last_promotion = LastPromotion::default();
         let bridge = Bridge::run(&setting, ReplayFrontend::of(&steps), &mut last_promotion);
-        let transcript = (bridge.digest() == digest).then_some(bridge.transcript)?;
-        let reconstruction = Reconstruction::of(&transcript, digest);
+        let transcript = (bridge.digest() == self.digest).then_some(bridge.transcript)?;
+        let reconstruction = Reconstruction::of(&transcript, self.digest);
         let wire = WireReport::of(&setting, &transcript, &reconstruction);
         let left = reconstruction.departures.iter().map(|left| left.at).max();
         let cut_short = match transcript.end {

@@ -12,7 +12,7 @@ const MIN_EXPONENT: u32 = 20;
 
 /// Up to `MAX` sums over equal intervals of virtual time, starting at time zero.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "RawBins", into = "RawBins")]
+#[serde(try_from = "RawBins")]
 pub struct Bins<const MAX: usize> {
     /// The base-2 logarithm of the width in nanoseconds.
     exponent: u32,
@@ -21,20 +21,11 @@ pub struct Bins<const MAX: usize> {
 }
 
 /// The serialized form, before validation.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawBins {
     exponent: u32,
     sums: Vec<u64>,
-}
-
-impl<const MAX: usize> From<Bins<MAX>> for RawBins {
-    fn from(bins: Bins<MAX>) -> RawBins {
-        RawBins {
-            exponent: bins.exponent,
-            sums: bins.sums,
-        }
-    }
 }
 
 impl<const MAX: usize> TryFrom<RawBins> for Bins<MAX> {

@@ -14,73 +14,67 @@ pub(crate) const MAX_LOSS_PPM: u32 = 500_000;
 pub(crate) fn identifier(path: &str, name: &str) -> Result<()> {
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     let starts = name.starts_with(|c: char| c.is_ascii_alphanumeric());
-    if starts && name.len() <= 64 && name.chars().all(fits) {
-        return Ok(());
-    }
-    Err(FieldError::new(
-        path,
-        format!(
+    if !starts || name.len() > 64 || !name.chars().all(fits) {
+        bail!(
+            path,
             "name {}: expected 1 to 64 letters, digits, \"-\", \"_\" or \".\", beginning with a letter or digit",
             quoted(name)
-        ),
-    ))
+        );
+    }
+    Ok(())
 }
 
 /// Requires a number within inclusive bounds.
-pub fn between(path: impl Into<String>, found: u64, least: u64, most: u64) -> Result<()> {
-    if (least..=most).contains(&found) {
-        return Ok(());
+pub fn between(
+    path: impl Into<String>,
+    found: impl Into<u64>,
+    least: u64,
+    most: u64,
+) -> Result<()> {
+    let found = found.into();
+    if !(least..=most).contains(&found) {
+        bail!(path, "{found} is out of range: expected {least} to {most}");
     }
-    Err(FieldError::new(
-        path,
-        format!("{found} is out of range: expected {least} to {most}"),
-    ))
+    Ok(())
 }
 
 /// Requires a duration above zero and up to [`LONGEST_RUN`].
 pub(crate) fn positive(path: impl Into<String>, span: Duration) -> Result<()> {
-    let path = path.into();
     if span == Duration::ZERO {
-        return Err(FieldError::new(
-            path,
-            "0 is too short: expected a longer duration",
-        ));
+        bail!(path, "0 is too short: expected a longer duration");
     }
     not_longer_than_a_run(path, span)
 }
 
 pub(crate) fn not_longer_than_a_run(path: impl Into<String>, span: Duration) -> Result<()> {
-    if span <= LONGEST_RUN {
-        return Ok(());
+    if span > LONGEST_RUN {
+        bail!(
+            path,
+            "{span} is longer than a run can be: expected an hour (60m) at most"
+        );
     }
-    Err(FieldError::new(
-        path,
-        format!("{span} is longer than a run can be: expected an hour (60m) at most"),
-    ))
+    Ok(())
 }
 
 /// Requires `low <= high <= LONGEST_RUN`.
 pub fn ordered(path: impl Into<String>, low: Duration, high: Duration) -> Result<()> {
-    let path = path.into();
     if low > high {
-        return Err(FieldError::new(
+        bail!(
             path,
-            format!("from {low} to {high}: expected the shorter or earlier one first"),
-        ));
+            "from {low} to {high}: expected the shorter or earlier one first"
+        );
     }
     not_longer_than_a_run(path, high)
 }
 
 pub fn loss_ppm(path: impl Into<String>, ppm: u32) -> Result<()> {
-    if ppm <= MAX_LOSS_PPM {
-        return Ok(());
-    }
-    Err(FieldError::new(
-        path,
-        format!(
+    if ppm > MAX_LOSS_PPM {
+        bail!(
+            path,
             "{ppm} parts per million: expected {MAX_LOSS_PPM} at most (a \"cut\" loses everything)"
-        ),
-    ))
+        );
+    }
+    Ok(())
 }
 
 /// Returns `base` with the fields of `changes` replaced. Nested objects are merged field by field.

@@ -1,12 +1,13 @@
 //! Validation of client groups: seed addresses, policies and workloads.
 
 use super::names::NameTable;
+use super::nodes::first_primary;
 use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
 use crate::scenario::format::GroupSection;
 use crate::scenario::plan::{ClientGroup, NodePlan};
 use crate::scenario::string_or_object::{NameList, PolicyChoice};
-use rebound_client::{ClientSpec, Mix, PRESETS, Pace, Policy, Workload, check_in_cluster};
+use rebound_client::{ClientSpec, PRESETS, Pace, Policy, Workload, check_in_cluster};
 use rebound_engine::{Duration, Limits, Time};
 use rebound_server::text::no_such;
 use rebound_server::valkey::codec::KEYS;
@@ -45,12 +46,10 @@ pub fn groups(
             ("keys", keys, KEYS.into()),
         ] {
             if number > most {
-                return Err(FieldError::new(
+                bail!(
                     &path,
-                    format!(
-                        "{number} {what} with this group: expected {most} at most in all groups"
-                    ),
-                ));
+                    "{number} {what} with this group: expected {most} at most in all groups"
+                );
             }
         }
         let (policy, workload) = (&resolved.policy, &resolved.workload);
@@ -74,7 +73,7 @@ fn resolve_group(
     cluster: Option<&ClusterPlan>,
 ) -> Result<ClientGroup> {
     let count = group.count.unwrap_or(1);
-    check::between(format!("{path}.count"), count.into(), 1, MAX_CLIENTS)?;
+    check::between(format!("{path}.count"), count, 1, MAX_CLIENTS)?;
     let mut policy = resolve_policy(
         &format!("{path}.policy"),
         group.policy.as_ref(),
@@ -95,45 +94,25 @@ fn resolve_group(
     check::ordered(format!("{path}.arrive"), from, to)?;
     let (from, to) = (Time::ZERO + from, Time::ZERO + to);
     if to > limits.load_until {
-        return Err(FieldError::new(
+        bail!(
             format!("{path}.arrive"),
-            format!(
-                "clients start at {to}, after phases.load_until ({}), when no new commands are issued",
-                limits.load_until
-            ),
-        ));
+            "clients start at {to}, after phases.load_until ({}), when no new commands are issued",
+            limits.load_until
+        );
     }
+    let asks_sentinels = policy.sentinel.is_some();
+    let start = match &group.start {
+        Some(written) => names.starts(&format!("{path}.start"), written, asks_sentinels)?,
+        None => vec![AddressBook::of(first_primary(nodes))],
+    };
     Ok(ClientGroup {
         name: group.name.clone(),
         count,
-        start: start(
-            &format!("{path}.start"),
-            group.start.as_ref(),
-            nodes,
-            names,
-            policy.sentinel.is_some(),
-        )?,
+        start,
         arrive: (from, to),
         policy,
         workload: group.workload.clone(),
     })
-}
-
-fn start(
-    path: &str,
-    written: Option<&NameList>,
-    nodes: &[NodePlan],
-    names: &NameTable<'_>,
-    ask_sentinels: bool,
-) -> Result<Vec<Addr>> {
-    match written {
-        Some(written) => names.starts(path, written, ask_sentinels),
-        None => {
-            let first = nodes.iter().position(|node| node.replica_of.is_none());
-            let first = first.and_then(|index| u16::try_from(index).ok());
-            Ok(vec![AddressBook::of(NodeId(first.unwrap_or(0)))])
-        }
-    }
 }
 
 fn resolve_policy(
@@ -160,11 +139,11 @@ fn resolve_policy(
     let policy: Policy = check::with_changes(path, &preset.policy(), &choice.overrides)?;
     check_policy_mode(path, &choice.preset, &policy, cluster.is_some())?;
     if policy.sentinel.is_some() && !names.has_sentinels() {
-        let message = format!(
+        bail!(
+            path,
             "\"{}\" needs Sentinels, but there are none: expected another policy, or \"sentinel\": {{}} in the scenario",
             choice.preset
         );
-        return Err(FieldError::new(path, message));
     }
     for (field, span) in [
         ("dial_timeout", Some(policy.dial_timeout)),
@@ -172,13 +151,17 @@ fn resolve_policy(
         ("unsent_timeout", policy.unsent_timeout),
     ] {
         if span == Some(Duration::ZERO) {
-            let message = "0 is too short: everything would fail at once";
-            return Err(FieldError::new(format!("{path}.{field}"), message));
+            bail!(
+                format!("{path}.{field}"),
+                "0 is too short: everything would fail at once"
+            );
         }
     }
     if policy.refresh == Some(Duration::ZERO) {
-        let message = "0 is too short: expected an interval, or null for never";
-        return Err(FieldError::new(format!("{path}.refresh"), message));
+        bail!(
+            format!("{path}.refresh"),
+            "0 is too short: expected an interval, or null for never"
+        );
     }
     Ok(policy)
 }
@@ -206,82 +189,33 @@ fn check_workload(path: &str, workload: &Workload) -> Result<()> {
     let at = |field: &str| format!("{path}.{field}");
     match workload.pace {
         Pace::Closed { workers, think } => {
-            check::between(
-                at("pace.closed.workers"),
-                workers.into(),
-                1,
-                u16::MAX.into(),
-            )?;
+            check::between(at("pace.closed.workers"), workers, 1, u16::MAX.into())?;
             check::not_longer_than_a_run(at("pace.closed.think"), think)?;
         }
         Pace::Open { every, max_open } => {
             check::positive(at("pace.open.every"), every)?;
-            check::between(
-                at("pace.open.max_open"),
-                max_open.into(),
-                1,
-                u16::MAX.into(),
-            )?;
+            check::between(at("pace.open.max_open"), max_open, 1, u16::MAX.into())?;
         }
     }
     let mut sum = 0;
-    for (command, weight) in weights(&workload.mix) {
-        check::between(at(&format!("mix.{command}")), weight.into(), 0, MAX_WEIGHT)?;
+    for (command, weight) in workload.mix.shares() {
+        check::between(at(&format!("mix.{command}")), weight, 0, MAX_WEIGHT)?;
         sum += u64::from(weight);
     }
     if sum == 0 {
         let message = "every command has frequency 0: expected at least one above 0";
         return Err(FieldError::new(at("mix"), message));
     }
-    check::between(at("keys"), workload.keys.into(), 1, KEYS.into())?;
-    let at_once = u64::from(workload.mget_keys);
+    check::between(at("keys"), workload.keys, 1, KEYS.into())?;
+
     let most = u64::from(if workload.mix.mget > 0 {
         workload.keys
     } else {
         255
     });
-    check::between(at("mget_keys"), at_once, 1, most.min(255))?;
-    check::between(
-        at("transaction_size"),
-        workload.transaction_size.into(),
-        1,
-        255,
-    )?;
-    check::between(at("pipeline"), workload.pipeline.into(), 1, u16::MAX.into())?;
-    check::between(at("connections"), workload.connections.into(), 1, 1_000)?;
+    check::between(at("mget_keys"), workload.mget_keys, 1, most.min(255))?;
+    check::between(at("transaction_size"), workload.transaction_size, 1, 255)?;
+    check::between(at("pipeline"), workload.pipeline, 1, u16::MAX.into())?;
+    check::between(at("connections"), workload.connections, 1, 1_000)?;
     check::not_longer_than_a_run(at("blpop_timeout"), workload.blpop_timeout)
-}
-
-/// Returns the weights by name. The pattern lists every field, so a new one cannot be forgotten.
-fn weights(mix: &Mix) -> [(&'static str, u32); 13] {
-    let Mix {
-        get,
-        set,
-        incr,
-        del,
-        mget,
-        multi,
-        blpop,
-        lpush,
-        subscribe,
-        publish,
-        ping,
-        eval,
-        eval_set,
-    } = *mix;
-    [
-        ("get", get),
-        ("set", set),
-        ("incr", incr),
-        ("del", del),
-        ("mget", mget),
-        ("multi", multi),
-        ("blpop", blpop),
-        ("lpush", lpush),
-        ("subscribe", subscribe),
-        ("publish", publish),
-        ("ping", ping),
-        ("eval", eval),
-        ("eval_set", eval_set),
-    ]
 }

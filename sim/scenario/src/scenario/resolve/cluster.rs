@@ -32,7 +32,7 @@ pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<Clu
         };
     };
     let keys_per_tag = written.keys_per_tag.unwrap_or(1);
-    check::between("cluster.keys_per_tag", keys_per_tag.into(), 1, MAX_PER_TAG)?;
+    check::between("cluster.keys_per_tag", keys_per_tag, 1, MAX_PER_TAG)?;
     check_no_chains(nodes)?;
     let alone = alone(scenario, nodes)?;
     let explicit = scenario.nodes.iter().any(|node| node.slots.is_some());
@@ -43,13 +43,11 @@ pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<Clu
     };
     let free = first_free(&slots);
     if let (Some((first, last)), false) = (free, written.uncovered) {
-        return Err(FieldError::new(
+        bail!(
             "nodes",
-            format!(
-                "no node owns {}: expected it in some primary's \"slots\", or \"uncovered\": true in \"cluster\"",
-                describe_slots(first, last)
-            ),
-        ));
+            "no node owns {}: expected it in some primary's \"slots\", or \"uncovered\": true in \"cluster\"",
+            describe_slots(first, last)
+        );
     }
     Ok(Some(ClusterPlan {
         slots,
@@ -71,15 +69,18 @@ pub(crate) fn hostnames(
         };
         let path = format!("nodes[{index}].hostname");
         if scenario.cluster.is_none() {
-            let message = "only cluster nodes announce a hostname: expected \"cluster\": {} next \
-                           to \"nodes\", or REPLICAOF with the name in the timeline";
-            return Err(FieldError::new(path, message));
+            bail!(
+                path,
+                "only cluster nodes announce a hostname: expected \"cluster\": {{}} next \
+                           to \"nodes\", or REPLICAOF with the name in the timeline"
+            );
         }
         let endpoint = names.address_of(names.dns_name(&path, hostname)?);
         if node.port.is_some_and(|port| port != DNS_NAME_PORT) {
-            let message =
-                format!("names always use port {DNS_NAME_PORT}: expected no other \"port\"");
-            return Err(FieldError::new(path, message));
+            bail!(
+                path,
+                "names always use port {DNS_NAME_PORT}: expected no other \"port\""
+            );
         }
         addresses.announce(NodeId(index as u16), endpoint);
     }
@@ -92,13 +93,11 @@ fn check_no_chains(nodes: &[NodePlan]) -> Result<()> {
     for (index, node) in nodes.iter().enumerate() {
         let above = node.replica_of.and_then(|id| nodes.get(usize::from(id.0)));
         if let Some(above) = above.filter(|above| above.replica_of.is_some()) {
-            return Err(FieldError::new(
+            bail!(
                 format!("nodes[{index}].replica_of"),
-                format!(
-                    "\"{}\" is a replica itself: in a cluster, expected a primary",
-                    above.name
-                ),
-            ));
+                "\"{}\" is a replica itself: in a cluster, expected a primary",
+                above.name
+            );
         }
     }
     Ok(())
@@ -108,23 +107,17 @@ fn check_no_chains(nodes: &[NodePlan]) -> Result<()> {
 fn alone(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<bool>> {
     for (index, node) in scenario.nodes.iter().enumerate() {
         let replica = (nodes.iter()).find(|other| other.replica_of == Some(NodeId(index as u16)));
-        let what = match (node, replica) {
-            (NodeSection { alone: false, .. }, _) => continue,
-            (_, Some(replica)) => format!("\"{}\" is its replica", replica.name),
-            (NodeSection { slots: Some(_), .. }, None) => "it has \"slots\"".to_owned(),
-            (
-                NodeSection {
-                    replica_of: Some(_),
-                    ..
-                },
-                None,
-            ) => "it has a primary".to_owned(),
-            (_, None) => continue,
+        let what = match replica {
+            _ if !node.alone => continue,
+            Some(replica) => format!("\"{}\" is its replica", replica.name),
+            None if node.slots.is_some() => "it has \"slots\"".to_owned(),
+            None if node.replica_of.is_some() => "it has a primary".to_owned(),
+            None => continue,
         };
-        return Err(FieldError::new(
+        bail!(
             format!("nodes[{index}].alone"),
-            format!("{what}: not allowed for a node that starts alone"),
-        ));
+            "{what}: not allowed for a node that starts alone"
+        );
     }
     Ok(scenario.nodes.iter().map(|node| node.alone).collect())
 }
@@ -156,10 +149,10 @@ fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<
     for (index, node) in scenario.nodes.iter().enumerate() {
         let path = format!("nodes[{index}].slots");
         if node.slots.is_some() && node.replica_of.is_some() {
-            return Err(FieldError::new(
+            bail!(
                 path,
-                "a replica has no slots of its own: expected them at its primary",
-            ));
+                "a replica has no slots of its own: expected them at its primary"
+            );
         }
         let mut ranges = Vec::new();
         for (nth, text) in node.slots.iter().flatten().enumerate() {
@@ -167,10 +160,10 @@ fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<
             let (first, last) = range(&path, text)?;
             for slot in first.0..=last.0 {
                 if let Some(other) = owners[usize::from(slot)] {
-                    return Err(FieldError::new(
+                    bail!(
                         path,
-                        format!("slot {slot} already belongs to \"{other}\": expected one owner"),
-                    ));
+                        "slot {slot} already belongs to \"{other}\": expected one owner"
+                    );
                 }
                 owners[usize::from(slot)] = Some(&node.name);
             }
@@ -234,10 +227,10 @@ pub(crate) fn check_triggers(timeline: &[StepSpec]) -> Result<()> {
             ("receives", when.receives.is_some()),
         ] {
             if given {
-                return Err(FieldError::new(
+                bail!(
                     format!("timeline[{index}].when.{field}"),
-                    "a cluster has no FAILOVER, so this never happens: expected \"becomes\", or \"at\" a time",
-                ));
+                    "a cluster has no FAILOVER, so this never happens: expected \"becomes\", or \"at\" a time"
+                );
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{FieldError, Result, check, names};
 use crate::scenario::check_config::CheckConfig;
-use crate::scenario::format::{ExpectationSpec, ExpectedRuns};
+use crate::scenario::format::ExpectationSpec;
 use crate::scenario::plan::{Expectation, ExpectedVerdict};
 use rebound_server::valkey::Behaviour;
 
@@ -19,14 +19,15 @@ pub(crate) fn expectations(
         if let (Some(max), Some(least)) = (expected.max_chain, expected.min_max_chain)
             && least > max
         {
-            return Err(FieldError::new(
+            bail!(
                 format!("{path}.min_max_chain"),
-                format!("{least} exceeds max_chain ({max}): no sweep can satisfy both"),
-            ));
+                "{least} exceeds max_chain ({max}): no sweep can satisfy both"
+            );
         }
+        check_verdict(&path, expected.verdict)?;
         expectations.push(Expectation {
             behaviours,
-            verdict: verdict(&path, expected.verdict)?,
+            verdict: expected.verdict,
             findings: expected.findings.clone(),
             never: expected.never.clone(),
             max_chain: expected.max_chain,
@@ -49,8 +50,10 @@ fn behaviours(
         return Ok(vec![default]);
     };
     if written.is_empty() {
-        let message = "an empty list: expected at least one behaviour";
-        return Err(FieldError::new(format!("{path}.behaviours"), message));
+        bail!(
+            format!("{path}.behaviours"),
+            "an empty list: expected at least one behaviour"
+        );
     }
     let mut found = Vec::new();
     for (index, name) in written.iter().enumerate() {
@@ -78,39 +81,24 @@ fn check_findings(path: &str, expected: &ExpectationSpec, checks: &CheckConfig) 
     for (index, check) in expected.findings.iter().enumerate() {
         let at = format!("{path}.findings[{index}]");
         let name = check.name();
-        if matches!(expected.verdict, ExpectedRuns::Clean) {
-            let message = format!("\"{name}\" in a clean run: a clean run has no findings");
-            return Err(FieldError::new(at, message));
+        if expected.verdict == ExpectedVerdict::Clean {
+            bail!(at, "\"{name}\" in a clean run: a clean run has no findings");
         }
         if expected.never.contains(check) {
-            let message = format!("\"{name}\" is in \"never\" as well");
-            return Err(FieldError::new(at, message));
+            bail!(at, "\"{name}\" is in \"never\" as well");
         }
         if !checks.enabled(*check) {
-            let message = format!("\"{name}\" is turned off in \"checks\"");
-            return Err(FieldError::new(at, message));
+            bail!(at, "\"{name}\" is turned off in \"checks\"");
         }
     }
     Ok(())
 }
 
-fn verdict(path: &str, written: ExpectedRuns) -> Result<ExpectedVerdict> {
-    match written {
-        ExpectedRuns::Clean => Ok(ExpectedVerdict::Clean),
-        ExpectedRuns::Flagged => Ok(ExpectedVerdict::Flagged),
-        ExpectedRuns::Share {
-            least_per_mille: least,
-            most_per_mille: most,
-        } => {
-            let path = format!("{path}.verdict.share");
-            check::between(format!("{path}.most_per_mille"), most.into(), 0, 1000)?;
-            check::between(
-                format!("{path}.least_per_mille"),
-                least.into(),
-                0,
-                most.into(),
-            )?;
-            Ok(ExpectedVerdict::Share { least, most })
-        }
-    }
+fn check_verdict(path: &str, verdict: ExpectedVerdict) -> Result<()> {
+    let ExpectedVerdict::Share { least, most } = verdict else {
+        return Ok(());
+    };
+    let at = |field: &str| format!("{path}.verdict.share.{field}");
+    check::between(at("most_per_mille"), most, 0, 1000)?;
+    check::between(at("least_per_mille"), least, 0, most.into())
 }

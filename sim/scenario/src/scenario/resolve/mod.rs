@@ -2,6 +2,13 @@
 //!
 //! It stops at the first error, so that the user gets one message about one field.
 
+/// Returns early with a [`FieldError`] at `$path`. The other arguments are those of `format!`.
+macro_rules! bail {
+    ($path:expr, $($message:tt)+) => {
+        return Err(FieldError::new($path, format!($($message)+)))
+    };
+}
+
 mod check;
 mod clients;
 mod cluster;
@@ -22,6 +29,7 @@ use super::error::FieldError;
 use super::format::{Budget, Phases, ScenarioFile, TieBreakSpec};
 use super::live_support::live_obstacles;
 use super::plan::Plan;
+use super::string_or_object::BehaviourName;
 use rebound_engine::{Duration, Fallback, Limits, TieBreak, Time};
 use rebound_server::valkey::Behaviour;
 use serde_json::Value;
@@ -46,19 +54,16 @@ type Result<T> = std::result::Result<T, FieldError>;
 /// Resolves a scenario. `hash` and `written` are the hash and the JSON document of its file.
 pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
     check::identifier("name", &scenario.name)?;
-    let behaviour: &'static Behaviour = match &scenario.behaviour {
-        Some(name) => names::behaviour("behaviour", name)?,
-        None => names::behaviour(
-            "behaviour",
-            &super::string_or_object::BehaviourName("8.0.0-rc1".into()),
-        )?,
-    };
+    let default = BehaviourName("8.0.0-rc1".into());
+    let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
     let limits = limits(&scenario.phases, &scenario.budget)?;
     let names = NameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
-        let message = "no node requires a password: expected \"requirepass\": true in \"config\"";
-        return Err(FieldError::new("password", message));
+        bail!(
+            "password",
+            "no node requires a password: expected \"requirepass\": true in \"config\""
+        );
     }
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
@@ -163,21 +168,17 @@ fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
     check::positive("phases.load_until", load_until)?;
     check::positive("phases.settle_within", settle_within)?;
     if load_until < faults_until {
-        return Err(FieldError::new(
+        bail!(
             "phases.load_until",
-            format!(
-                "load ends at {load_until}, before faults end at {faults_until}: expected faults_until <= load_until"
-            ),
-        ));
+            "load ends at {load_until}, before faults end at {faults_until}: expected faults_until <= load_until"
+        );
     }
     let deadline = load_until + settle_within;
     if deadline > LONGEST_RUN {
-        return Err(FieldError::new(
+        bail!(
             "phases",
-            format!(
-                "load_until and settle_within add up to {deadline}: expected an hour (60m) at most"
-            ),
-        ));
+            "load_until and settle_within add up to {deadline}: expected an hour (60m) at most"
+        );
     }
     let max_events = budget.max_events.unwrap_or(DEFAULT_EVENTS);
     let max_backlog = budget.max_backlog.unwrap_or(2_000_000);

@@ -52,12 +52,16 @@ impl<'s> NameTable<'s> {
         for (path, name) in indices {
             check::identifier(&path, name)?;
             if SETS.iter().any(|set| set.eq_ignore_ascii_case(name)) {
-                let message = format!("\"{name}\" means a set of hosts: expected another name");
-                return Err(FieldError::new(path, message));
+                bail!(
+                    path,
+                    "\"{name}\" means a set of hosts: expected another name"
+                );
             }
             if !sentinels.is_empty() && SENTINEL.eq_ignore_ascii_case(name) {
-                let message = format!("\"{name}\" means the Sentinels: expected another name");
-                return Err(FieldError::new(path, message));
+                bail!(
+                    path,
+                    "\"{name}\" means the Sentinels: expected another name"
+                );
             }
             // Servers compare hosts regardless of case.
             if let Some((other, _)) = seen.iter().find(|(_, n)| n.eq_ignore_ascii_case(name)) {
@@ -182,9 +186,10 @@ impl<'s> NameTable<'s> {
             None => (name, name == "bus"),
         };
         if on_the_bus && !self.cluster {
-            let message =
-                "standalone servers have no cluster bus: expected \"cluster\": {} in the scenario";
-            return Err(FieldError::new(path, message));
+            bail!(
+                path,
+                "standalone servers have no cluster bus: expected \"cluster\": {{}} in the scenario"
+            );
         }
         if on_the_bus {
             return self.node(path, host).map(Selector::BusOf);
@@ -223,8 +228,10 @@ impl<'s> NameTable<'s> {
         let accepts = self.end(&format!("{path}.to"), to)?;
         let number = opens.len() * accepts.len();
         if number > MAX_PAIRS {
-            let message = format!("{number} pairs of names: expected {MAX_PAIRS} at most");
-            return Err(FieldError::new(path, message));
+            bail!(
+                path,
+                "{number} pairs of names: expected {MAX_PAIRS} at most"
+            );
         }
         let mut pairs = Vec::new();
         let mut unconnected = None;
@@ -257,8 +264,7 @@ impl<'s> NameTable<'s> {
                     let path = format!("{path}[{index}]");
                     if !seen.insert(name) {
                         let found = quoted(name);
-                        let message = format!("{found} is in the list already: expected it once");
-                        return Err(FieldError::new(path, message));
+                        bail!(path, "{found} is in the list already: expected it once");
                     }
                     hosts.push(self.hosts(path, name)?);
                 }
@@ -272,13 +278,11 @@ impl<'s> NameTable<'s> {
 fn check_numbers(scenario: &ScenarioFile) -> Result<()> {
     let nodes = scenario.nodes.len();
     if !(1..=MAX_NODES).contains(&nodes) {
-        let message = format!("{nodes} nodes: expected 1 to {MAX_NODES}");
-        return Err(FieldError::new("nodes", message));
+        bail!("nodes", "{nodes} nodes: expected 1 to {MAX_NODES}");
     }
     let groups = scenario.clients.len();
     if groups > MAX_GROUPS {
-        let message = format!("{groups} groups: expected {MAX_GROUPS} at most");
-        return Err(FieldError::new("clients", message));
+        bail!("clients", "{groups} groups: expected {MAX_GROUPS} at most");
     }
     check::between("names", scenario.names.len() as u64, 0, MAX_NODES as u64)
 }

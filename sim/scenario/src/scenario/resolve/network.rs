@@ -56,9 +56,10 @@ pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<Networ
             backward,
         }));
         if paths.len() > MAX_PATHS + 1 {
-            let message =
-                format!("more than {MAX_PATHS} paths, counting each pair of names as one");
-            return Err(FieldError::new("network.paths", message));
+            bail!(
+                "network.paths",
+                "more than {MAX_PATHS} paths, counting each pair of names as one"
+            );
         }
     }
     Ok(NetworkPlan {
@@ -152,7 +153,7 @@ fn tcp(written: &Tcp) -> Result<TcpTimers> {
     check::positive("network.tcp.rto_min", tcp.rto_min)?;
     check::positive("network.tcp.syn_timeout", tcp.syn_timeout)?;
     check::positive("network.tcp.retries_limit", tcp.retries_limit)?;
-    check::between("network.tcp.syn_retries", tcp.syn_retries.into(), 0, 30)?;
+    check::between("network.tcp.syn_retries", tcp.syn_retries, 0, 30)?;
     let linear = u64::from(tcp.syn_linear_timeouts);
     check::between("network.tcp.syn_linear_timeouts", linear, 0, 30)?;
     let mtu = u64::from(written.mtu.unwrap_or(1_500));

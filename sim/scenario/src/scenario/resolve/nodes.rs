@@ -36,13 +36,12 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
         primaries.next(),
         scenario.allow_several_primaries || scenario.cluster.is_some(),
     ) {
-        return Err(FieldError::new(
+        bail!(
             format!("nodes[{index}]"),
-            format!(
-                "\"{}\" and \"{}\" are both primaries at the start: expected \"replica_of\", or \"allow_several_primaries\": true",
-                first.name, second.name
-            ),
-        ));
+            "\"{}\" and \"{}\" are both primaries at the start: expected \"replica_of\", or \"allow_several_primaries\": true",
+            first.name,
+            second.name
+        );
     }
     let addresses = AddressBook::new(
         (written.iter()).map(|node| (node.name.clone(), node.port.unwrap_or(6379))),
@@ -66,22 +65,22 @@ pub fn named(
         .collect()
 }
 
+/// Returns the first node that starts as a primary.
+pub(super) fn first_primary(nodes: &[NodePlan]) -> NodeId {
+    let index = nodes.iter().position(|node| node.replica_of.is_none());
+    NodeId(index.unwrap_or(0) as u16)
+}
+
 fn primary_of(path: &str, node: &NodeSection, all: &[NodeSection]) -> Result<Option<NodeId>> {
     let Some(wanted) = &node.replica_of else {
         return Ok(None);
     };
-    let path = format!("{path}.replica_of");
-    let index = all.iter().position(|other| other.name == *wanted);
-    match index.and_then(|index| u16::try_from(index).ok()) {
-        Some(index) => Ok(Some(NodeId(index))),
-        None => {
-            let names: Vec<&str> = all.iter().map(|node| node.name.as_str()).collect();
-            Err(FieldError::new(
-                path,
-                no_such("node", "nodes", wanted, &names),
-            ))
-        }
-    }
+    let names: Vec<&str> = all.iter().map(|node| node.name.as_str()).collect();
+    let Some(index) = names.iter().position(|name| name == wanted) else {
+        let message = no_such("node", "nodes", wanted, &names);
+        return Err(FieldError::new(format!("{path}.replica_of"), message));
+    };
+    Ok(Some(NodeId(index as u16)))
 }
 
 /// Requires every replication chain to end at a primary.

@@ -3,7 +3,7 @@
 use super::Result;
 use super::names::NameTable;
 use crate::scenario::plan::{Action, SentinelAction, SentinelTarget};
-use rebound_engine::Duration;
+
 use rebound_server::valkey::NodeId;
 
 /// The name of the most recently elected Sentinel.
@@ -28,39 +28,15 @@ impl ProcessTarget {
         }
     }
 
-    pub(super) fn pause(self, lasts: Duration) -> Action {
+    /// Returns the form of a fault that applies to this process.
+    pub(super) fn action(
+        self,
+        on_node: impl Fn(NodeId) -> Action,
+        on_sentinel: SentinelAction,
+    ) -> Action {
         match self {
-            ProcessTarget::Node(node) => Action::Pause(node, lasts),
-            ProcessTarget::Sentinel(sentinel) => {
-                Action::Sentinel(sentinel, SentinelAction::Pause(lasts))
-            }
-        }
-    }
-
-    pub(super) fn crash(self, restart_after: Option<Duration>) -> Action {
-        match self {
-            ProcessTarget::Node(node) => Action::Crash(node, restart_after),
-            ProcessTarget::Sentinel(sentinel) => {
-                Action::Sentinel(sentinel, SentinelAction::Crash(restart_after))
-            }
-        }
-    }
-
-    pub(super) fn host_down(self, lasts: Duration) -> Action {
-        match self {
-            ProcessTarget::Node(node) => Action::HostDown(node, lasts),
-            ProcessTarget::Sentinel(sentinel) => {
-                Action::Sentinel(sentinel, SentinelAction::HostDown(lasts))
-            }
-        }
-    }
-
-    pub(super) fn restart(self) -> Action {
-        match self {
-            ProcessTarget::Node(node) => Action::Restart(node),
-            ProcessTarget::Sentinel(sentinel) => {
-                Action::Sentinel(sentinel, SentinelAction::Restart)
-            }
+            ProcessTarget::Node(node) => on_node(node),
+            ProcessTarget::Sentinel(sentinel) => Action::Sentinel(sentinel, on_sentinel),
         }
     }
 }

@@ -223,16 +223,10 @@ pub(super) fn trigger(
         when.says.is_some(),
     ];
     if given.next().is_some() || others.contains(&true) {
-        return Err(FieldError::new(
-            path,
-            format!("expected \"node\" and \"{field}\" alone"),
-        ));
+        bail!(path, "expected \"node\" and \"{field}\" alone");
     }
     if text.is_empty() {
-        return Err(FieldError::new(
-            format!("{path}.{field}"),
-            "expected some text to look for",
-        ));
+        bail!(format!("{path}.{field}"), "expected some text to look for");
     }
     let process = process(format!("{path}.node"), &when.node, names)?;
     plan.conditions.push((process, kind(text)));
@@ -251,16 +245,15 @@ pub(super) fn clock_jump(
         (Some(by), None) => ("forward", by, 1),
         (None, Some(by)) => ("back", by, -1),
         (None, None) | (Some(_), Some(_)) => {
-            let message = "expected exactly one of \"forward\" and \"back\", such as \"30s\"";
-            return Err(FieldError::new(path, message));
+            bail!(
+                path,
+                "expected exactly one of \"forward\" and \"back\", such as \"30s\""
+            );
         }
     };
     check::positive(format!("{path}.{field}"), by)?;
     if by > WEEK {
-        return Err(FieldError::new(
-            format!("{path}.{field}"),
-            "expected a week at most",
-        ));
+        bail!(format!("{path}.{field}"), "expected a week at most");
     }
     let process = process(format!("{path}.node"), node, names)?;
     Ok(Action::JumpClock(process, sign * by.as_nanos() as i64))

@@ -1,6 +1,7 @@
 //! Validation of the Sentinels: their primary, configuration, commands and triggers.
 
 use super::names::NameTable;
+use super::nodes::first_primary;
 use super::{FieldError, Result, check, network};
 use crate::scenario::format::{SentinelSection, TriggerSpec};
 use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
@@ -24,7 +25,7 @@ pub fn sentinel(
         None => first_primary(nodes),
     };
     let count = written.count.unwrap_or(DEFAULT_SENTINELS);
-    check::between("sentinel.count", count.into(), 1, MAX_SENTINELS)?;
+    check::between("sentinel.count", count, 1, MAX_SENTINELS)?;
     let default = SentinelConfig::default();
     let config_write = written
         .config_write
@@ -43,14 +44,14 @@ pub fn sentinel(
         config_write: network::distribution("sentinel.config_write", &config_write)?,
         timers: default.timers,
     };
-    check::between("sentinel.quorum", config.quorum.into(), 1, count.into())?;
+    check::between("sentinel.quorum", config.quorum, 1, count.into())?;
     check::positive("sentinel.down_after", config.down_after)?;
     check::positive("sentinel.failover_timeout", config.failover_timeout)?;
     if let Some(allowed) = config.reboot_down_after {
         check::positive("sentinel.reboot_down_after", allowed)?;
     }
-    let syncs = config.parallel_syncs.into();
-    check::between("sentinel.parallel_syncs", syncs, 1, 1_000)?;
+
+    check::between("sentinel.parallel_syncs", config.parallel_syncs, 1, 1_000)?;
     Ok(SentinelPlan {
         count: count as u8,
         config,
@@ -70,15 +71,6 @@ fn monitored_primary(name: &str, nodes: &[NodePlan], names: &NameTable<'_>) -> R
         path,
         format!("\"{name}\" is a replica of \"{above}\" at the start: expected a primary"),
     ))
-}
-
-fn first_primary(nodes: &[NodePlan]) -> NodeId {
-    let index = nodes.iter().position(|node| node.replica_of.is_none());
-    NodeId(
-        index
-            .and_then(|index| u16::try_from(index).ok())
-            .unwrap_or(0),
-    )
 }
 
 /// Parses an operator's command to a Sentinel.
@@ -143,8 +135,10 @@ pub(super) fn says(
         && when.sends.is_none()
         && when.receives.is_none();
     if !alone {
-        let message = "\"says\" cannot be combined with another trigger: expected \"node\" and \"says\" alone";
-        return Err(FieldError::new(path, message));
+        bail!(
+            path,
+            "\"says\" cannot be combined with another trigger: expected \"node\" and \"says\" alone"
+        );
     }
     let sentinel = match names.sentinel(&when.node) {
         None if names.has_sentinels() && when.node == SENTINEL => None,

@@ -6,12 +6,12 @@ use super::process::ProcessTarget;
 use super::{FieldError, Result, check, real, sentinel};
 use crate::scenario::RealPlan;
 use crate::scenario::format::{
-    ActionSpec, FailoverPhase, HandoverMessage, PathDirection, PathOutage, RandomFault,
-    RandomFaults, RoleName, StepSpec, TriggerSpec,
+    ActionSpec, FailoverPhase, PathDirection, RandomFault, RandomFaults, RoleName, StepSpec,
+    TriggerSpec,
 };
 use crate::scenario::plan::{
     Action, FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget,
-    StepTiming, TimelineItem, Trigger, TriggerMessage,
+    StepTiming, TimelineItem, Trigger,
 };
 use crate::scenario::string_or_object::Ends;
 use rebound_engine::{Duration, Limits, Probability, Time};
@@ -53,8 +53,10 @@ fn timeline_item(path: &str, item: &StepSpec, context: &mut Context<'_>) -> Resu
     let (timing, field, earliest) = match (&item.at, &item.when) {
         (Some(at), None) => {
             if item.not_before.is_some() {
-                let message = "\"not_before\" goes with \"when\", not with \"at\"";
-                return Err(FieldError::new(format!("{path}.not_before"), message));
+                bail!(
+                    format!("{path}.not_before"),
+                    "\"not_before\" goes with \"when\", not with \"at\""
+                );
             }
             let at = Time::ZERO + *at;
             (StepTiming::At(at), "at", at)
@@ -71,12 +73,10 @@ fn timeline_item(path: &str, item: &StepSpec, context: &mut Context<'_>) -> Resu
             (timing, "not_before", not_before)
         }
         (None, None) => {
-            let message = "neither \"at\" nor \"when\": expected one of them";
-            return Err(FieldError::new(path, message));
+            bail!(path, "neither \"at\" nor \"when\": expected one of them");
         }
         (Some(_), Some(_)) => {
-            let message = "both \"at\" and \"when\": expected one of them";
-            return Err(FieldError::new(path, message));
+            bail!(path, "both \"at\" and \"when\": expected one of them");
         }
     };
     let earliest = earliest + after;
@@ -85,13 +85,11 @@ fn timeline_item(path: &str, item: &StepSpec, context: &mut Context<'_>) -> Resu
     if let (StepTiming::At(_), Some(lasts)) = (timing, length(&action)) {
         let end = earliest + lasts;
         if end > limits.heal_at {
-            return Err(FieldError::new(
+            bail!(
                 format!("{path}.do"),
-                format!(
-                    "lasts until {end}, but everything heals at phases.faults_until ({})",
-                    limits.heal_at
-                ),
-            ));
+                "lasts until {end}, but everything heals at phases.faults_until ({})",
+                limits.heal_at
+            );
         }
     }
     Ok(TimelineItem {
@@ -178,7 +176,7 @@ pub fn faults(written: &RandomFaults, context: &mut Context<'_>) -> Result<Fault
 
 fn fault(path: &str, may: &RandomFault, context: &mut Context<'_>) -> Result<FaultSpec> {
     let chance = may.chance_ppm.unwrap_or(1_000_000);
-    check::between(format!("{path}.chance_ppm"), chance.into(), 0, 1_000_000)?;
+    check::between(format!("{path}.chance_ppm"), chance, 0, 1_000_000)?;
     let (first, last) = may.between;
     check::ordered(format!("{path}.between"), first, last)?;
     check_start(
@@ -188,28 +186,25 @@ fn fault(path: &str, may: &RandomFault, context: &mut Context<'_>) -> Result<Fau
         context.limits,
     )?;
     let at_lasts = format!("{path}.lasts");
-    if let Some((low, high)) = may.lasts {
-        check::ordered(&at_lasts, low, high)?;
-        check::positive(&at_lasts, low)?;
-    }
-    let (lasts, given) = match may.lasts {
-        Some((low, high)) => ((low, high), true),
-        None => ((Duration::ZERO, Duration::ZERO), false),
-    };
-    let source = if given {
-        DurationSource::Drawn(lasts.1)
-    } else {
-        DurationSource::Missing
+    let source = match may.lasts {
+        Some((low, high)) => {
+            check::ordered(&at_lasts, low, high)?;
+            check::positive(&at_lasts, low)?;
+            DurationSource::Drawn(high)
+        }
+        None => DurationSource::Missing,
     };
     let action = action(&format!("{path}.do"), &may.action, source, context)?;
-    if given && length(&action).is_none() {
-        let message = "this action has no duration: expected no \"lasts\"";
-        return Err(FieldError::new(at_lasts, message));
+    if may.lasts.is_some() && length(&action).is_none() {
+        bail!(
+            at_lasts,
+            "this action has no duration: expected no \"lasts\""
+        );
     }
     Ok(FaultSpec {
         odds: Probability::per_million(chance),
         between: (Time::ZERO + first, Time::ZERO + last),
-        lasts,
+        lasts: may.lasts.unwrap_or_default(),
         action,
     })
 }
@@ -274,13 +269,17 @@ fn action(
     let process =
         |kind: &str, name: &str| ProcessTarget::named(format!("{path}.{kind}.node"), name, names);
     let at = |kind: &str| format!("{path}.{kind}");
+    let duration = |kind: &str, own: &Option<Duration>| length.of(&at(kind), *own);
+    let paths = |kind: &str, from, to, both_ways| {
+        let ends = names.ends(&at(kind), from, to, both_ways);
+        ends.map(|ends| Paths { ends, both_ways })
+    };
     Ok(match act {
         ActionSpec::Command { node: name, run } => {
             let path = at("command.run");
             let many = run.len();
             if many == 0 || many > MAX_COMMANDS {
-                let message = format!("{many} commands: expected 1 to {MAX_COMMANDS}");
-                return Err(FieldError::new(path, message));
+                bail!(path, "{many} commands: expected 1 to {MAX_COMMANDS}");
             }
             match (process("command", name)?, context.sentinel) {
                 (ProcessTarget::Sentinel(sentinel), Some(plan)) => {
@@ -313,14 +312,14 @@ fn action(
             )
         }
         ActionSpec::Cut(between) => Action::Paths(
-            between_paths(&at("cut"), between, names)?,
+            paths("cut", &between.from, &between.to, between.both_ways)?,
             PathFault::Cut(between.direction.map(direction)),
-            length.of(&at("cut"), between.lasts)?,
+            duration("cut", &between.lasts)?,
         ),
         ActionSpec::Clog(between) => Action::Paths(
-            between_paths(&at("clog"), between, names)?,
+            paths("clog", &between.from, &between.to, between.both_ways)?,
             PathFault::Clog(between.direction.map(direction)),
-            length.of(&at("clog"), between.lasts)?,
+            duration("clog", &between.lasts)?,
         ),
         ActionSpec::Spike {
             from,
@@ -329,13 +328,9 @@ fn action(
             extra,
             lasts,
         } => {
-            let paths = paths(&at("spike"), from, to, *both_ways, names)?;
+            let paths = paths("spike", from, to, *both_ways)?;
             check::positive(at("spike.extra"), *extra)?;
-            Action::Paths(
-                paths,
-                PathFault::Spike(*extra),
-                length.of(&at("spike"), *lasts)?,
-            )
+            Action::Paths(paths, PathFault::Spike(*extra), duration("spike", lasts)?)
         }
         ActionSpec::Loss {
             from,
@@ -344,46 +339,48 @@ fn action(
             loss_ppm,
             lasts,
         } => {
-            let paths = paths(&at("loss"), from, to, *both_ways, names)?;
+            let paths = paths("loss", from, to, *both_ways)?;
             check::loss_ppm(at("loss.loss_ppm"), *loss_ppm)?;
             let odds = Probability::per_million(*loss_ppm);
-            Action::Paths(
-                paths,
-                PathFault::Loss(odds),
-                length.of(&at("loss"), *lasts)?,
-            )
+            Action::Paths(paths, PathFault::Loss(odds), duration("loss", lasts)?)
         }
         ActionSpec::Reset {
             from,
             to,
             both_ways,
-        } => Action::Reset(paths(&at("reset"), from, to, *both_ways, names)?),
+        } => Action::Reset(paths("reset", from, to, *both_ways)?),
         ActionSpec::Pause { node: name, lasts } => {
-            process("pause", name)?.pause(length.of(&at("pause"), *lasts)?)
+            let (process, lasts) = (process("pause", name)?, duration("pause", lasts)?);
+            process.action(|id| Action::Pause(id, lasts), SentinelAction::Pause(lasts))
         }
         ActionSpec::Refuse { node: name, lasts } => {
-            Action::Refuse(node("refuse", name)?, length.of(&at("refuse"), *lasts)?)
+            Action::Refuse(node("refuse", name)?, duration("refuse", lasts)?)
         }
         ActionSpec::Slow {
             node: name,
             factor,
             lasts,
         } => {
-            check::between(at("slow.factor"), (*factor).into(), 2, 1_000_000)?;
+            check::between(at("slow.factor"), *factor, 2, 1_000_000)?;
             let node = node("slow", name)?;
-            Action::Slow(node, *factor, length.of(&at("slow"), *lasts)?)
+            Action::Slow(node, *factor, duration("slow", lasts)?)
         }
         ActionSpec::Crash {
             node: name,
             restart_after,
         } => {
             let process = process("crash", name)?;
-            process.crash(length.optional(&at("crash"), "restart_after", *restart_after)?)
+            let down = length.optional(&at("crash"), "restart_after", *restart_after)?;
+            process.action(|id| Action::Crash(id, down), SentinelAction::Crash(down))
         }
         ActionSpec::HostDown { node: name, lasts } => {
-            process("host_down", name)?.host_down(length.of(&at("host_down"), *lasts)?)
+            let (process, lasts) = (process("host_down", name)?, duration("host_down", lasts)?);
+            let on_node = |id| Action::HostDown(id, lasts);
+            process.action(on_node, SentinelAction::HostDown(lasts))
         }
-        ActionSpec::Restart { node: name } => process("restart", name)?.restart(),
+        ActionSpec::Restart { node: name } => {
+            process("restart", name)?.action(Action::Restart, SentinelAction::Restart)
+        }
         ActionSpec::JumpClock {
             node,
             forward,
@@ -412,27 +409,12 @@ fn commands(path: &str, run: &[String], context: &mut Context<'_>) -> Result<Vec
         })
         .collect::<Result<Vec<_>>>()?;
     if let Some(index) = open_transaction(&commands) {
-        return Err(FieldError::new(
+        bail!(
             format!("{path}[{index}]"),
-            "MULTI without EXEC: expected \"EXEC\" or \"DISCARD\" after it in the same \"run\"",
-        ));
+            "MULTI without EXEC: expected \"EXEC\" or \"DISCARD\" after it in the same \"run\""
+        );
     }
     Ok(commands)
-}
-
-fn between_paths(path: &str, between: &PathOutage, names: &NameTable<'_>) -> Result<Paths> {
-    paths(path, &between.from, &between.to, between.both_ways, names)
-}
-
-fn paths(
-    path: &str,
-    from: &Ends,
-    to: &Ends,
-    both_ways: bool,
-    names: &NameTable<'_>,
-) -> Result<Paths> {
-    let ends = names.ends(path, from, to, both_ways)?;
-    Ok(Paths { ends, both_ways })
 }
 
 fn direction(heading: PathDirection) -> Direction {
@@ -460,9 +442,8 @@ fn trigger(path: &str, when: &TriggerSpec, names: &NameTable<'_>) -> Result<Trig
             RoleName::Primary => Trigger::Promoted(node),
             RoleName::Replica => Trigger::Demoted(node),
         }),
-        when.sends.map(|sent| Trigger::Sends(node, message(sent))),
-        when.receives
-            .map(|sent| Trigger::Receives(node, message(sent))),
+        when.sends.map(|sent| Trigger::Sends(node, sent)),
+        when.receives.map(|sent| Trigger::Receives(node, sent)),
     ]
     .into_iter()
     .flatten();
@@ -472,14 +453,6 @@ fn trigger(path: &str, when: &TriggerSpec, names: &NameTable<'_>) -> Result<Trig
             path,
             "expected \"node\" and exactly one of \"failover_state\", \"becomes\", \"sends\", \"receives\", \"says\", \"logs\", \"writes\", \"wrote\"",
         )),
-    }
-}
-
-fn message(written: HandoverMessage) -> TriggerMessage {
-    match written {
-        HandoverMessage::HandshakePing => TriggerMessage::HandshakePing,
-        HandoverMessage::PsyncFailover => TriggerMessage::PsyncFailover,
-        HandoverMessage::PsyncFailoverReply => TriggerMessage::PsyncFailoverReply,
     }
 }
 
