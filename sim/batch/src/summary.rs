@@ -25,7 +25,7 @@ pub(crate) fn story(case: &RunSpec, finding: &Finding) -> Result<Vec<StoryLine>,
 pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
     const MOST: usize = 10;
     const LAST: usize = 4;
-    let told = |line: &StoryLine| match line.kind {
+    let described = |line: &StoryLine| match line.kind {
         StoryKind::Node | StoryKind::Operator | StoryKind::Fault | StoryKind::Command => true,
         StoryKind::Handshake
         | StoryKind::Gate
@@ -43,14 +43,15 @@ pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
     let mut brief: Vec<StoryLine> = Vec::new();
     for line in story
         .into_iter()
-        .filter(|line| told(line) && !is_start(line))
+        .filter(|line| described(line) && !is_start(line))
     {
-        let alike = |told: &&mut StoryLine| {
+        let alike = |described: &&mut StoryLine| {
             line.kind == StoryKind::Node
-                && (told.at_ns, told.kind, &told.who) == (line.at_ns, line.kind, &line.who)
+                && (described.at_ns, described.kind, &described.who)
+                    == (line.at_ns, line.kind, &line.who)
         };
         match brief.iter_mut().find(alike) {
-            Some(told) if told.words.len() < line.words.len() => *told = line,
+            Some(described) if described.words.len() < line.words.len() => *described = line,
             Some(_) => {}
             None => brief.push(line),
         }

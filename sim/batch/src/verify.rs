@@ -155,25 +155,25 @@ impl RunSpec {
         for trace in &mut traces {
             self.run(trace)?;
         }
-        let place = self.first_difference(&traces[0], &traces[1]);
+        let index = self.first_difference(&traces[0], &traces[1]);
         Err(Error::Nondeterminism(format!(
-            "{}{place} This is a bug in Rebound; the run's findings are not reported.",
+            "{}{index} This is a bug in Rebound; the run's findings are not reported.",
             mismatch(self.seed, &first.trace_hash, &again.trace_hash)
         )))
     }
 
     fn first_difference(&self, one: &[Record], other: &[Record]) -> String {
-        let place = one.iter().zip(other).position(|(a, b)| a != b);
-        let place = place.or((one.len() != other.len()).then(|| one.len().min(other.len())));
-        let Some(place) = place else {
+        let index = one.iter().zip(other).position(|(a, b)| a != b);
+        let index = index.or((one.len() != other.len()).then(|| one.len().min(other.len())));
+        let Some(index) = index else {
             return " Two more runs agreed with each other.".to_owned();
         };
-        let at = [one.get(place), other.get(place)]
+        let at = [one.get(index), other.get(index)]
             .into_iter()
             .flatten()
             .map(|record| record.at.to_string())
             .collect::<Vec<_>>();
-        let told = one.get(place).and_then(|record| {
+        let described = one.get(index).and_then(|record| {
             // Earlier records are skipped, because only this one is to be described.
             let mut run = RunState::new(&self.plan, self.behaviour);
             run.observe(record);
@@ -182,12 +182,12 @@ impl RunSpec {
                 .into_iter()
                 .next()
         });
-        let told = told.map_or(String::new(), |line| {
+        let described = described.map_or(String::new(), |line| {
             format!(" ({} {})", line.who, line.words)
         });
         format!(
-            " The first event that differs is number {} at {}{told}.",
-            place + 1,
+            " The first event that differs is number {} at {}{described}.",
+            index + 1,
             at.join(" and ")
         )
     }

@@ -56,9 +56,9 @@ impl RequestedBounds {
             clients.is_none_or(|clients| clients == *c)
                 && commands.is_none_or(|commands| commands == *n)
         };
-        let mut rungs: Vec<(u8, u8)> = DEFAULT_BOUNDS.into_iter().filter(fits).collect();
-        if rungs.is_empty() || (clients.is_some() && commands.is_some()) {
-            rungs = vec![(clients.unwrap_or(2), commands.unwrap_or(1))];
+        let mut sizes: Vec<(u8, u8)> = DEFAULT_BOUNDS.into_iter().filter(fits).collect();
+        if sizes.is_empty() || (clients.is_some() && commands.is_some()) {
+            sizes = vec![(clients.unwrap_or(2), commands.unwrap_or(1))];
         }
         let bounds = |(clients, commands)| Bounds {
             clients,
@@ -67,6 +67,6 @@ impl RequestedBounds {
             crashes: self.crashes,
             waits: self.waits,
         };
-        rungs.into_iter().map(bounds).collect()
+        sizes.into_iter().map(bounds).collect()
     }
 }

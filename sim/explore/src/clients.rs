@@ -6,33 +6,33 @@ use rebound_sim::client::{ClientEvent, CommandOutcome, Context, Effect, Input, R
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{CommandKind, Message, Value};
 
-use crate::transition::Transition;
+use crate::transition::StateTransition;
 use crate::wire::{Opener, WireDirection};
 
 /// The time that a refused connection attempt takes. In reality it is one round trip, but then some
 /// libraries would retry thousands of times before anything else happened.
 const CONNECT_ATTEMPT: Duration = Duration::millis(100);
 
-impl Transition<'_> {
+impl StateTransition<'_> {
     /// Starts a client at its `start`th address, with this command sequence.
     pub(crate) fn begin(&mut self, client: u8, start: u8, program: u32) {
-        let place = usize::from(client);
-        let caller = &mut self.state.callers[place];
+        let index = usize::from(client);
+        let caller = &mut self.state.callers[index];
         caller.begun = true;
         caller.program = program;
-        let start = self.setting.callers[place].start[usize::from(start)];
+        let start = self.setting.callers[index].start[usize::from(start)];
         caller.client.make_mut().reset(start);
         self.call(client, Input::Start);
     }
 
     /// Passes an input to a client and applies its effects.
     pub(crate) fn call(&mut self, client: u8, input: Input) {
-        let place = usize::from(client);
-        let caller = &mut self.state.callers[place];
+        let index = usize::from(client);
+        let caller = &mut self.state.callers[index];
         if caller.left {
             return;
         }
-        let specs = &self.setting.callers[place].specs;
+        let specs = &self.setting.callers[index].specs;
         let kind = caller.program as usize % specs.len();
         let scratch = &mut *self.scratch;
         let mut context = Context {
@@ -62,9 +62,9 @@ impl Transition<'_> {
             Effect::Dial(slot, address) => {
                 let host = HostId(self.state.nodes.len() as u32 + u32::from(client));
                 let opener = Opener::Client(client, slot);
-                let made = (self.setting.plan.addresses.node(address))
+                let connected = (self.setting.plan.addresses.node(address))
                     .is_some_and(|to| self.connect(opener, host, to));
-                if made {
+                if connected {
                     self.client_inputs
                         .push_back((client, Input::Connected(slot)));
                 } else {

@@ -3,6 +3,6 @@
 pub mod root {
     pub use crate::{
         CheckVerdict as Explored, EarlyStop as Stopped, RequestedBounds as Asked,
-        StopReason as Limit,
+        SearchLimit as Limit,
     };
 }

@@ -87,8 +87,8 @@ impl UntimedScenario {
     fn client_id(&self, client: u8) -> ClientId {
         let group = self.callers[usize::from(client)].group;
         let before = self.plan.groups[..group].iter().map(|group| group.count);
-        let alike = self.callers[..usize::from(client)].iter();
-        let place = alike.filter(|caller| caller.group == group).count();
+        let matching = self.callers[..usize::from(client)].iter();
+        let place = matching.filter(|caller| caller.group == group).count();
         ClientId(before.sum::<u32>() + place as u32)
     }
 

@@ -57,7 +57,7 @@ mod violations;
 mod wire;
 
 pub use bounds::{Bounds, RequestedBounds};
-pub use report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, StopReason};
+pub use report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, SearchLimit};
 pub use search::{ExploreOptions, ExploreProgress, browse, explore};
 
 #[doc(hidden)]

@@ -11,9 +11,9 @@ use stateright::{Model, Property};
 
 use crate::interned::Interned;
 use crate::setting::{MAX_WRITES, START_TIME, UntimedScenario};
-use crate::state::{ClientState, FaultBudget, NodeState, ServerProcess, SystemState};
+use crate::state::{ClientSnapshot, ConfiguredServer, FaultBudget, NodeSnapshot, SystemState};
 use crate::step::SearchStep;
-use crate::transition::{Scratch, Transition, WireEvent};
+use crate::transition::{Scratch, StateTransition, TransitionEvent};
 use crate::violations::{CHECKS, Violations};
 use crate::wire::{Wire, WireDirection};
 
@@ -60,12 +60,12 @@ impl Exploration {
     /// Returns the initial state, in which the replicas are synchronized and no client has started.
     pub(crate) fn first(&self) -> SystemState {
         let UntimedScenario { plan, bounds, .. } = &self.setting;
-        let node = |(place, node): (usize, &rebound_sim::scenario::NodePlan)| {
-            let id = NodeId(place as u16);
+        let node = |(index, node): (usize, &rebound_sim::scenario::NodePlan)| {
+            let id = NodeId(index as u16);
             let mut server = Server::new(id);
             server.reset(plan.root_of(id));
-            NodeState {
-                process: Interned::new(ServerProcess {
+            NodeSnapshot {
+                process: Interned::new(ConfiguredServer {
                     server,
                     config: node.config.clone(),
                 }),
@@ -74,12 +74,12 @@ impl Exploration {
         };
         let nodes = plan.nodes.iter().enumerate().map(node).collect();
         let writes = MAX_WRITES / self.setting.callers.len().max(1) as u32;
-        let caller = |place: usize| ClientState {
-            client: Interned::new(Client::new(ClientId(place as u32))),
+        let caller = |index: usize| ClientSnapshot {
+            client: Interned::new(Client::new(ClientId(index as u32))),
             begun: false,
             left: false,
             program: 0,
-            next_write: WriteId(place as u32 * writes),
+            next_write: WriteId(index as u32 * writes),
         };
         let callers = (0..self.setting.callers.len()).map(caller).collect();
         let left = FaultBudget {
@@ -101,7 +101,7 @@ impl Exploration {
     }
 
     /// Runs `act` and also returns the connection events that it caused.
-    pub(crate) fn recording<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<WireEvent>) {
+    pub(crate) fn recording<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<TransitionEvent>) {
         self.scratch().events = Some(Vec::new());
         let done = act();
         let events = self.scratch().events.take();
@@ -125,8 +125,8 @@ impl Exploration {
         self.scratch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn transition(&self, state: &mut SystemState, act: impl FnOnce(&mut Transition<'_>)) {
-        act(&mut Transition::new(
+    fn transition(&self, state: &mut SystemState, act: impl FnOnce(&mut StateTransition<'_>)) {
+        act(&mut StateTransition::new(
             &self.setting,
             &mut self.scratch(),
             state,
@@ -137,17 +137,17 @@ impl Exploration {
     /// may start.
     fn start_steps(&self, state: &SystemState, steps: &mut Vec<SearchStep>) {
         let callers = &self.setting.callers;
-        for (place, caller) in callers.iter().enumerate() {
-            let first = place == 0
-                || callers[place - 1].group != caller.group
-                || state.callers[place - 1].begun;
-            if state.callers[place].begun || !first {
+        for (index, caller) in callers.iter().enumerate() {
+            let first = index == 0
+                || callers[index - 1].group != caller.group
+                || state.callers[index - 1].begun;
+            if state.callers[index].begun || !first {
                 continue;
             }
             let programs = (caller.specs.len() as u32).pow(self.setting.bounds.commands.into());
             for start in 0..caller.start.len() as u8 {
                 steps.extend((0..programs).map(|program| SearchStep::Begin {
-                    client: place as u8,
+                    client: index as u8,
                     start,
                     program,
                 }));
@@ -175,10 +175,10 @@ impl Model for Exploration {
             return;
         }
         let wires = || (0..).zip(&state.wires);
-        for (place, wire) in wires() {
+        for (index, wire) in wires() {
             for direction in [WireDirection::Forward, WireDirection::Backward] {
                 if !wire.queues[direction as usize].is_empty() {
-                    steps.push(SearchStep::Deliver(place, direction));
+                    steps.push(SearchStep::Deliver(index, direction));
                 }
             }
         }
@@ -208,7 +208,7 @@ impl Model for Exploration {
             steps.extend(
                 wires()
                     .filter(|(_, wire)| whole(wire))
-                    .map(|(place, _)| SearchStep::Break(place)),
+                    .map(|(index, _)| SearchStep::Break(index)),
             );
         }
         if state.left.crashes > 0 {

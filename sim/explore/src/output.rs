@@ -90,7 +90,7 @@ impl TimedInterleaving<'_> {
     fn timeline(&self, written: &Value) -> Value {
         let mut steps = self.setting.steps.iter();
         let mut items = Vec::new();
-        for (place, (step, at)) in self.path.steps.iter().zip(&self.times).enumerate() {
+        for (index, (step, at)) in self.path.steps.iter().zip(&self.times).enumerate() {
             let name = |node| self.setting.plan.node_name(node);
             let done = match *step {
                 SearchStep::Scripted => match steps.next() {
@@ -106,7 +106,7 @@ impl TimedInterleaving<'_> {
                 SearchStep::Crash(node) => json!({"crash": {"node": name(node)}}),
                 SearchStep::Restart(node) => json!({"restart": {"node": name(node)}}),
                 SearchStep::Break(wire) => {
-                    let wire = &self.path.before[place].wires[usize::from(wire)];
+                    let wire = &self.path.before[index].wires[usize::from(wire)];
                     let from = match wire.opener {
                         Opener::Node(node, _) => name(node).to_owned(),
                         Opener::Client(client, _) => {

@@ -45,7 +45,7 @@ impl ExploreReport {
 #[serde(rename = "Stopped", deny_unknown_fields)]
 pub struct EarlyStop {
     /// The limit that stopped it.
-    pub by: StopReason,
+    pub by: SearchLimit,
     /// The estimated number of states five steps deeper, extrapolated from the latest growth rate.
     /// Missing if the search was too short.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -55,7 +55,7 @@ pub struct EarlyStop {
 /// The reason that a search was stopped.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Limit", rename_all = "kebab-case")]
-pub enum StopReason {
+pub enum SearchLimit {
     /// The number of states.
     States,
     /// The memory of the process.
@@ -66,7 +66,7 @@ pub enum StopReason {
 
 impl EarlyStop {
     /// Estimates from the number of states at each depth. The last depth is incomplete.
-    pub(crate) fn new(by: StopReason, widths: &[u64]) -> EarlyStop {
+    pub(crate) fn new(by: SearchLimit, widths: &[u64]) -> EarlyStop {
         let [earlier @ .., before, last, _] = widths else {
             return EarlyStop { by, estimate: None };
         };
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn the_estimate_continues_the_last_whole_step() {
-        let estimate = |widths: &[u64]| EarlyStop::new(StopReason::States, widths).estimate;
+        let estimate = |widths: &[u64]| EarlyStop::new(SearchLimit::States, widths).estimate;
         assert_eq!(estimate(&[1, 2, 4, 3]), Some(511));
         assert_eq!(estimate(&[1, 8, 4, 1]), Some(16));
         assert_eq!(estimate(&[1, 10_000, 7]), Some(u64::MAX));

@@ -19,7 +19,7 @@ use stateright::{Checker, Model};
 
 use crate::bounds::{Bounds, RequestedBounds};
 use crate::model::Exploration;
-use crate::report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, StopReason};
+use crate::report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, SearchLimit};
 use crate::setting::UntimedScenario;
 use crate::step::SearchStep;
 use crate::timed_run::confirm;
@@ -176,7 +176,7 @@ fn search(
     // With one thread the search is deterministic, and its first counterexample is a shortest one.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
-    let mut limit = StopReason::States;
+    let mut limit = SearchLimit::States;
     while handles.iter().any(|handle| !handle.is_finished()) {
         let progress = ExploreProgress {
             bounds,
@@ -185,8 +185,10 @@ fn search(
         };
         let bytes = memory_stats().map_or(0, |memory| memory.physical_mem as u64);
         let reached = match observer.progress(&progress) {
-            ControlFlow::Break(()) => Some(StopReason::Interrupt),
-            ControlFlow::Continue(()) => (bytes > options.most_bytes).then_some(StopReason::Memory),
+            ControlFlow::Break(()) => Some(SearchLimit::Interrupt),
+            ControlFlow::Continue(()) => {
+                (bytes > options.most_bytes).then_some(SearchLimit::Memory)
+            }
         };
         if let Some(reached) = reached
             && !halt.swap(true, Ordering::Relaxed)

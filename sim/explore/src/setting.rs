@@ -10,11 +10,11 @@ use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
 use rebound_sim::world::client_specs;
 
 use crate::bounds::Bounds;
-use crate::state::{NodeState, SystemState};
+use crate::state::{NodeSnapshot, SystemState};
 use crate::violations::CHECKS;
 
 /// The fixed description of one client.
-pub(crate) struct ClientSetup {
+pub(crate) struct ExploredClient {
     /// The index of its group in the plan.
     pub group: usize,
     /// The addresses at which it may start.
@@ -39,7 +39,7 @@ pub(crate) struct UntimedScenario {
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     pub behaviours: Vec<&'static Behaviour>,
-    pub callers: Vec<ClientSetup>,
+    pub callers: Vec<ExploredClient>,
     /// The scripted steps, each with its index in the timeline.
     pub steps: Vec<(usize, ScriptedStep)>,
     pub bounds: Bounds,
@@ -105,7 +105,7 @@ impl UntimedScenario {
 
     /// Returns whether a scripted step or a restart is still to come.
     pub(crate) fn has_pending_steps(&self, state: &SystemState) -> bool {
-        let returns = |(node, one): (u16, &NodeState)| !one.up && self.may_return(NodeId(node));
+        let returns = |(node, one): (u16, &NodeSnapshot)| !one.up && self.may_return(NodeId(node));
         usize::from(state.steps) < self.steps.len() || (0..).zip(&state.nodes).any(returns)
     }
 
@@ -120,11 +120,11 @@ impl UntimedScenario {
     /// Describes the parts of the scenario that the exploration ignores.
     pub(crate) fn left_out(&self) -> Vec<String> {
         let items = self.plan.timeline.iter().enumerate();
-        let gone = items.filter(|(_, item)| scripted_steps(&item.action).is_none());
-        let mut left_out: Vec<String> = gone
-            .map(|(place, _)| {
+        let omitted = items.filter(|(_, item)| scripted_steps(&item.action).is_none());
+        let mut left_out: Vec<String> = omitted
+            .map(|(index, _)| {
                 format!(
-                    "timeline[{place}]: explore tries every delay, and --losses sets how many \
+                    "timeline[{index}]: explore tries every delay, and --losses sets how many \
                          connections break"
                 )
             })
@@ -152,9 +152,9 @@ impl UntimedScenario {
 
 fn steps(plan: &Plan) -> Vec<(usize, ScriptedStep)> {
     let items = plan.timeline.iter().enumerate();
-    let steps = items.flat_map(|(place, item)| {
+    let steps = items.flat_map(|(index, item)| {
         let steps = scripted_steps(&item.action).into_iter().flatten();
-        steps.map(move |step| (place, step))
+        steps.map(move |step| (index, step))
     });
     steps.collect()
 }
@@ -183,7 +183,7 @@ fn scripted_steps(action: &Action) -> Option<Vec<ScriptedStep>> {
 }
 
 /// Returns the clients, dealt round-robin from the groups and sorted by group.
-fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<ClientSetup> {
+fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<ExploredClient> {
     let groups = plan.groups.len();
     let mut places: Vec<usize> = match groups {
         0 => Vec::new(),
@@ -193,7 +193,7 @@ fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Cl
     };
     places.sort_unstable();
     let specs = specs(plan, behaviour, bounds);
-    let caller = |group: usize| ClientSetup {
+    let caller = |group: usize| ExploredClient {
         group,
         start: plan.groups[group].start.clone(),
         specs: specs[group].each_command(),
@@ -220,7 +220,7 @@ fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Clie
 }
 
 /// Returns an error message if the clients have too many command sequences or writes.
-fn check_size(plan: &Plan, callers: &[ClientSetup], bounds: Bounds) -> Option<String> {
+fn check_size(plan: &Plan, callers: &[ExploredClient], bounds: Bounds) -> Option<String> {
     let (clients, commands) = (callers.len() as u64, u64::from(bounds.commands));
     callers.iter().find_map(|caller| {
         let kinds = caller.specs.len() as u64;

@@ -15,25 +15,25 @@ use crate::wire::{Wire, WireState};
 /// The intern tables for all components of a state.
 #[derive(Default)]
 pub(crate) struct InternTables {
-    processes: InternTable<ServerProcess>,
+    processes: InternTable<ConfiguredServer>,
     clients: InternTable<Client>,
     wires: InternTable<WireState>,
     snapshots: InternTable<Snapshots>,
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(crate) struct ServerProcess {
+pub(crate) struct ConfiguredServer {
     pub server: Server,
     pub config: Config,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct NodeState {
-    pub process: Interned<ServerProcess>,
+pub(crate) struct NodeSnapshot {
+    pub process: Interned<ConfiguredServer>,
     pub up: bool,
 }
 
-impl NodeState {
+impl NodeSnapshot {
     /// Returns whether the node is a running primary.
     pub(crate) fn is_primary(&self) -> bool {
         self.up && self.process.get().server.primary().is_none()
@@ -42,7 +42,7 @@ impl NodeState {
 
 /// The mutable state of one client.
 #[derive(Clone, Debug)]
-pub(crate) struct ClientState {
+pub(crate) struct ClientSnapshot {
     pub client: Interned<Client>,
     pub begun: bool,
     /// Set once the client has been removed from the exploration.
@@ -70,8 +70,8 @@ impl FaultBudget {
 #[derive(Clone)]
 pub(crate) struct SystemState {
     pub(crate) now: Time,
-    pub(crate) nodes: Vec<NodeState>,
-    pub(crate) callers: Vec<ClientState>,
+    pub(crate) nodes: Vec<NodeSnapshot>,
+    pub(crate) callers: Vec<ClientSnapshot>,
     pub(crate) wires: Vec<Wire>,
     /// The connection attempts that will fail: the time, the client and its slot.
     pub(crate) failing: Vec<(Time, u8, ConnSlot)>,
@@ -94,8 +94,8 @@ pub(crate) struct SystemState {
 
 impl SystemState {
     pub(crate) fn new(
-        nodes: Vec<NodeState>,
-        callers: Vec<ClientState>,
+        nodes: Vec<NodeSnapshot>,
+        callers: Vec<ClientSnapshot>,
         left: FaultBudget,
     ) -> SystemState {
         SystemState {
@@ -143,7 +143,7 @@ impl SystemState {
         }
         for caller in callers {
             let client = caller.client.seal(&mut interned.clients);
-            let ClientState {
+            let ClientSnapshot {
                 client: _,
                 begun,
                 left,

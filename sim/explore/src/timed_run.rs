@@ -21,7 +21,7 @@ use crate::model::Exploration;
 use crate::setting::{START_TIME, UntimedScenario};
 use crate::state::SystemState;
 use crate::step::SearchStep;
-use crate::transition::WireEvent;
+use crate::transition::TransitionEvent;
 use crate::wire::{Opener, Payload, WireDirection};
 
 /// The intervals between consecutive steps to try, in turn.
@@ -43,8 +43,8 @@ const LATE_ARRIVAL: Duration = Duration::millis(300);
 pub(crate) struct Interleaving {
     pub steps: Vec<SearchStep>,
 
-    events: Vec<Vec<WireEvent>>,
-    first: Vec<WireEvent>,
+    events: Vec<Vec<TransitionEvent>>,
+    first: Vec<TransitionEvent>,
     /// The state before each step.
     pub before: Vec<SystemState>,
     /// The clients, in the order in which they start.
@@ -254,16 +254,16 @@ impl<'t> TimedInterleaving<'t> {
             let delivers = matches!(step, SearchStep::Deliver(..));
             // Further arrivals within the same step need no delay of their own.
             let events = events.iter().enumerate();
-            events.map(move |(place, events)| (*at, delivers && place == 0, events))
+            events.map(move |(index, events)| (*at, delivers && index == 0, events))
         });
         for (at, is_step, events) in first.chain(steps) {
             match *events {
-                WireEvent::Made(..) => {}
-                WireEvent::Sent(wire, direction, what, first) => {
-                    let alike = |other: &&(u32, WireDirection, Payload)| {
+                TransitionEvent::Made(..) => {}
+                TransitionEvent::Sent(wire, direction, what, first) => {
+                    let matching = |other: &&(u32, WireDirection, Payload)| {
                         (other.0, other.1) == (wire, direction) && is_alike(other.2, what)
                     };
-                    let number = sent.iter().filter(alike).count();
+                    let number = sent.iter().filter(matching).count();
                     sent.push((wire, direction, what));
                     if first {
                         in_flight
@@ -279,7 +279,7 @@ impl<'t> TimedInterleaving<'t> {
                             });
                     }
                 }
-                WireEvent::Arrived(wire, direction, what) => {
+                TransitionEvent::Arrived(wire, direction, what) => {
                     let segments = in_flight.entry((wire, direction)).or_default();
                     // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
@@ -310,8 +310,8 @@ impl<'t> TimedInterleaving<'t> {
             .iter()
             .chain(self.path.events.iter().flatten());
         let made = events.filter_map(|events| match events {
-            WireEvent::Made(number, opener, to) => Some((*number, self.host(*opener), *to)),
-            WireEvent::Sent(..) | WireEvent::Arrived(..) => None,
+            TransitionEvent::Made(number, opener, to) => Some((*number, self.host(*opener), *to)),
+            TransitionEvent::Sent(..) | TransitionEvent::Arrived(..) => None,
         });
         let made: Vec<_> = made.collect();
         let (_, opener, to) = *made.iter().find(|(number, ..)| *number == arrival.wire)?;
@@ -339,8 +339,8 @@ impl<'t> TimedInterleaving<'t> {
         instants.dedup();
         let at = match arrival.what {
             Payload::Message(message) => {
-                let mut alike = sent.filter(|sent| kind(sent.message) == kind(message));
-                alike.nth(arrival.number)?.at
+                let mut matching = sent.filter(|sent| kind(sent.message) == kind(message));
+                matching.nth(arrival.number)?.at
             }
             Payload::End(_) => {
                 instants.push(arrival.sent);
@@ -368,8 +368,8 @@ impl<'t> TimedInterleaving<'t> {
             Opener::Node(node, _) => HostId(node.0.into()),
             Opener::Client(client, _) => {
                 let begun = self.path.begun.iter();
-                let place = begun.take_while(|other| **other != client).count();
-                HostId(self.setting.plan.nodes.len() as u32 + place as u32)
+                let index = begun.take_while(|other| **other != client).count();
+                HostId(self.setting.plan.nodes.len() as u32 + index as u32)
             }
         }
     }
@@ -378,7 +378,7 @@ impl<'t> TimedInterleaving<'t> {
         let nodes = self.setting.plan.nodes.len() as u32;
         match host.0.checked_sub(nodes) {
             None => self.setting.plan.nodes[host.0 as usize].name.clone(),
-            Some(place) => self.client(self.path.begun[place as usize]),
+            Some(index) => self.client(self.path.begun[index as usize]),
         }
     }
 }

@@ -7,21 +7,22 @@ use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{FailoverState, Message, NodeId, WriteId};
 
 use crate::setting::MAX_WRITES;
-use crate::state::{ClientState, NodeState, SystemState};
-use crate::transition::Transition;
+use crate::state::{ClientSnapshot, NodeSnapshot, SystemState};
+use crate::transition::StateTransition;
 use crate::wire::{Opener, Payload, Wire, WireDirection};
 
 impl SystemState {
     /// Returns whether a command or a failover is in progress.
     pub(crate) fn is_unfinished(&self) -> bool {
-        let fails_over = |node: &NodeState| {
+        let fails_over = |node: &NodeSnapshot| {
             node.up && node.process.get().server.failover_state() != FailoverState::NoFailover
         };
         self.has_open_commands() || self.nodes.iter().any(fails_over)
     }
 
     fn has_open_commands(&self) -> bool {
-        let open = |caller: &ClientState| !caller.left && caller.client.get().open_commands() > 0;
+        let open =
+            |caller: &ClientSnapshot| !caller.left && caller.client.get().open_commands() > 0;
         self.callers.iter().any(open)
     }
 
@@ -38,7 +39,7 @@ impl SystemState {
     }
 }
 
-impl Transition<'_> {
+impl StateTransition<'_> {
     /// Advances time until a timer has an effect. Returns whether a message was in flight, which
     /// uses up one of the bounded waits.
     pub(crate) fn wait(&mut self) -> bool {
@@ -68,7 +69,7 @@ impl Transition<'_> {
         self.state.now = self.state.now.max(at);
         let now = self.state.now;
         for node in 0..self.state.nodes.len() {
-            let NodeState { process, up } = &self.state.nodes[node];
+            let NodeSnapshot { process, up } = &self.state.nodes[node];
             if *up && process.get().server.next_wake() <= now {
                 self.turn(NodeId(node as u16));
             }
@@ -116,13 +117,13 @@ impl Transition<'_> {
         if !self.setting.reduced || !self.state.left.is_spent() {
             return None;
         }
-        let find = |(place, wire): (usize, &Wire)| {
+        let find = |(index, wire): (usize, &Wire)| {
             let direction = [WireDirection::Forward, WireDirection::Backward]
                 .into_iter()
                 .find(|direction| {
                     wire.is_handshake_next(*direction) || self.is_awaited(wire, *direction)
                 })?;
-            Some((place, direction))
+            Some((index, direction))
         };
         self.state.wires.iter().enumerate().find_map(find)
     }
@@ -180,15 +181,15 @@ impl Transition<'_> {
     /// there is no primary.
     fn loses_a_write(&self) -> bool {
         let nodes = &self.state.nodes;
-        let has = |node: &NodeState, write| node.process.get().server.data().has(WriteId(write));
+        let has = |node: &NodeSnapshot, write| node.process.get().server.data().has(WriteId(write));
         let acknowledged =
             (0..MAX_WRITES).filter(|write| self.state.acknowledged >> write & 1 == 1);
-        let any_primary = nodes.iter().any(NodeState::is_primary);
+        let any_primary = nodes.iter().any(NodeSnapshot::is_primary);
         acknowledged.into_iter().any(|write| {
-            let mut keepers = nodes
+            let mut holders = nodes
                 .iter()
                 .filter(|node| !any_primary || node.is_primary());
-            !keepers.any(|node| has(node, write))
+            !holders.any(|node| has(node, write))
         })
     }
 }

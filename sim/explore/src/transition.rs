@@ -11,7 +11,7 @@ use rebound_sim::valkey::{
 };
 
 use crate::setting::{ScriptedStep, UntimedScenario};
-use crate::state::{InternTables, NodeState, ServerProcess, SystemState};
+use crate::state::{ConfiguredServer, InternTables, NodeSnapshot, SystemState};
 use crate::step::SearchStep;
 use crate::wire::{Opener, Payload, Wire, WireDirection, WireState};
 
@@ -26,7 +26,7 @@ pub(crate) struct Scratch {
     /// The number of connections opened so far.
     made: u32,
     /// The connection events, while they are being recorded.
-    pub events: Option<Vec<WireEvent>>,
+    pub events: Option<Vec<TransitionEvent>>,
 }
 
 impl Default for Scratch {
@@ -49,7 +49,7 @@ impl Default for Scratch {
 
 /// An event on a connection, which is identified by its number.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum WireEvent {
+pub(crate) enum TransitionEvent {
     Made(u32, Opener, NodeId),
     /// The flag is set if the payload starts a segment.
     Sent(u32, WireDirection, Payload, bool),
@@ -70,7 +70,7 @@ impl RandomSource for DefaultChoices {
 }
 
 /// A step in progress.
-pub(crate) struct Transition<'m> {
+pub(crate) struct StateTransition<'m> {
     pub setting: &'m UntimedScenario,
     pub scratch: &'m mut Scratch,
     pub state: &'m mut SystemState,
@@ -82,13 +82,13 @@ pub(crate) struct Transition<'m> {
     pub busy: bool,
 }
 
-impl<'m> Transition<'m> {
+impl<'m> StateTransition<'m> {
     pub(crate) fn new(
         setting: &'m UntimedScenario,
         scratch: &'m mut Scratch,
         state: &'m mut SystemState,
-    ) -> Transition<'m> {
-        Transition {
+    ) -> StateTransition<'m> {
+        StateTransition {
             setting,
             scratch,
             state,
@@ -148,7 +148,7 @@ impl<'m> Transition<'m> {
     fn canonicalise(&mut self) {
         let now = self.state.now;
         for node in &mut self.state.nodes {
-            if let Some(ServerProcess { server, config }) = node.process.if_changed() {
+            if let Some(ConfiguredServer { server, config }) = node.process.if_changed() {
                 server.canonicalize(now, config);
             }
         }
@@ -191,9 +191,9 @@ impl<'m> Transition<'m> {
 
     /// Returns a server that has unprocessed input.
     pub(crate) fn ready(&self) -> Option<NodeId> {
-        let ready = |node: &NodeState| node.up && node.process.get().server.has_input();
-        let place = self.state.nodes.iter().position(ready)?;
-        Some(NodeId(place as u16))
+        let ready = |node: &NodeSnapshot| node.up && node.process.get().server.has_input();
+        let index = self.state.nodes.iter().position(ready)?;
+        Some(NodeId(index as u16))
     }
 
     pub(crate) fn server(&mut self, node: NodeId) -> &mut Server {
@@ -212,7 +212,7 @@ impl<'m> Transition<'m> {
     }
 
     fn with_turn(&mut self, node: NodeId, act: impl FnOnce(&mut Server, &mut Turn<'_>)) {
-        let ServerProcess { server, config } =
+        let ConfiguredServer { server, config } =
             self.state.nodes[usize::from(node.0)].process.make_mut();
         let scratch = &mut *self.scratch;
         let mut chance = DefaultChoices;
@@ -336,7 +336,7 @@ impl<'m> Transition<'m> {
         let wire = &mut self.state.wires[wire];
         wire.send(direction, what, first);
         let number = wire.number;
-        self.record_event(WireEvent::Sent(number, direction, what, first));
+        self.record_event(TransitionEvent::Sent(number, direction, what, first));
     }
 
     /// Breaks a connection. Its data in flight is lost, and each end sees the reset in a step of
@@ -356,7 +356,7 @@ impl<'m> Transition<'m> {
         self.state.wires[wire].leave(direction);
     }
 
-    fn record_event(&mut self, what: WireEvent) {
+    fn record_event(&mut self, what: TransitionEvent) {
         if let Some(events) = &mut self.scratch.events {
             events.push(what);
         }
@@ -374,14 +374,14 @@ impl<'m> Transition<'m> {
         if !node.up {
             return false;
         }
-        let ServerProcess { server, config } = node.process.make_mut();
+        let ConfiguredServer { server, config } = node.process.make_mut();
         let Some(slot) = server.accept(host, config) else {
             return false;
         };
         self.scratch.made += 1;
         let number = self.scratch.made;
         self.state.wires.push(Wire::new(opener, to, slot, number));
-        self.record_event(WireEvent::Made(number, opener, to));
+        self.record_event(TransitionEvent::Made(number, opener, to));
         true
     }
 
@@ -392,7 +392,7 @@ impl<'m> Transition<'m> {
         let WireState {
             opener, to, slot, ..
         } = *state.get();
-        self.record_event(WireEvent::Arrived(number, direction, carried[0]));
+        self.record_event(TransitionEvent::Arrived(number, direction, carried[0]));
         for what in carried {
             if let Payload::End(_) = what {
                 self.state.wires[wire].has[1 - direction as usize] = false;
@@ -434,23 +434,23 @@ impl<'m> Transition<'m> {
     /// Ends a process and closes its connections.
     fn kill(&mut self, node: NodeId, how: CloseReason) {
         self.busy = true;
-        let place = usize::from(node.0);
-        if !std::mem::replace(&mut self.state.nodes[place].up, false) {
+        let index = usize::from(node.0);
+        if !std::mem::replace(&mut self.state.nodes[index].up, false) {
             return;
         }
-        let ServerProcess { server, config } = self.state.nodes[place].process.make_mut();
+        let ConfiguredServer { server, config } = self.state.nodes[index].process.make_mut();
         server.crash(config);
-        for place in 0..self.state.wires.len() {
-            let wire = &self.state.wires[place];
+        for index in 0..self.state.wires.len() {
+            let wire = &self.state.wires[index];
             let opened = matches!(wire.opener, Opener::Node(opener, _) if opener == node);
             let ends = [
                 (WireDirection::Forward, opened),
                 (WireDirection::Backward, wire.to == node),
             ];
             for (direction, own) in ends {
-                if own && self.state.wires[place].has[direction as usize] {
-                    self.put(place, direction, Payload::End(how), true);
-                    self.state.wires[place].leave(direction);
+                if own && self.state.wires[index].has[direction as usize] {
+                    self.put(index, direction, Payload::End(how), true);
+                    self.state.wires[index].leave(direction);
                 }
             }
         }

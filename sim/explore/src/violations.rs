@@ -17,8 +17,8 @@ pub(crate) struct Violations(u8);
 
 impl Violations {
     fn bit(check: CheckId) -> u8 {
-        let place = CHECKS.iter().position(|other| *other == check);
-        place.map_or(0, |place| 1 << place)
+        let index = CHECKS.iter().position(|other| *other == check);
+        index.map_or(0, |index| 1 << index)
     }
 
     pub(crate) fn add(&mut self, check: CheckId) {

@@ -143,8 +143,8 @@ impl WireState {
 
     /// Queues a payload, unless it cannot arrive. `first` starts a new segment.
     pub(crate) fn send(&mut self, direction: WireDirection, what: Payload, first: bool) {
-        let there = self.has[1 - direction as usize] && !self.cut;
-        if there {
+        let is_open = self.has[1 - direction as usize] && !self.cut;
+        if is_open {
             self.direction(direction).push(QueuedPayload {
                 what,
                 joined: !first,

@@ -12,16 +12,16 @@ use crate::times::PhaseTimes;
 /// it.
 pub(crate) fn timeline(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw) -> Value {
     let mut items = Vec::new();
-    let mut begins = None;
+    let mut failover_at = None;
     if !draw.once_in(8) {
         let at = draw.millis(times.faults_until / 10, times.faults_until * 6 / 10);
         let (node, first) = failover(servers, draw);
         let command = json!({"command": {"node": node, "run": [first]}});
         items.push(json!({"at": format!("{at}ms"), "do": command, "may_fail": true}));
-        begins = Some(at);
+        failover_at = Some(at);
     }
     for _ in 0..draw.between(0, 4) {
-        items.push(item(servers, times, begins, draw));
+        items.push(item(servers, times, failover_at, draw));
     }
     Value::Array(items)
 }
@@ -55,9 +55,14 @@ pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw
     Some(faults)
 }
 
-/// Returns an item with a time or a trigger. If a failover `begins`, half of the timed items fall
+/// Returns an item with a time or a trigger. If a failover `failover_at`, half of the timed items fall
 /// within the second around it.
-fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &mut Draw) -> Value {
+fn item(
+    servers: &RandomServers,
+    times: PhaseTimes,
+    failover_at: Option<u64>,
+    draw: &mut Draw,
+) -> Value {
     let mut item = json!({});
     let mut action = match draw.between(0, 4) {
         0 | 1 => {
@@ -83,9 +88,9 @@ fn item(servers: &RandomServers, times: PhaseTimes, begins: Option<u64>, draw: &
         lasts = lasts.min(most / 2);
 
         let (mut least, mut latest) = (0, most - lasts);
-        if let Some(begins) = begins.filter(|_| draw.once_in(2)) {
-            least = begins.saturating_sub(400).min(latest);
-            latest = latest.min(begins + 600);
+        if let Some(failover_at) = failover_at.filter(|_| draw.once_in(2)) {
+            least = failover_at.saturating_sub(400).min(latest);
+            latest = latest.min(failover_at + 600);
         }
         item["at"] = json!(format!("{}ms", draw.millis(least, latest)));
     } else {

@@ -8,11 +8,11 @@ use crate::servers::{RandomServers, Topology};
 
 /// Returns one to three groups of one to four clients.
 pub(crate) fn groups(servers: &RandomServers, draw: &mut Draw) -> Value {
-    let groups = (0..draw.between(1, 3)).map(|place| group(place, servers, draw));
+    let groups = (0..draw.between(1, 3)).map(|index| group(index, servers, draw));
     groups.collect()
 }
 
-fn group(place: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
+fn group(index: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
     let in_cluster = servers.kind == Topology::Cluster;
     let fitting = PRESETS.iter().filter(|preset| {
         let policy = preset.policy();
@@ -21,7 +21,7 @@ fn group(place: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
     });
     let names: Vec<&str> = fitting.map(|preset| preset.name).collect();
     let mut group = json!({});
-    group["name"] = json!(format!("g{place}"));
+    group["name"] = json!(format!("g{index}"));
     group["count"] = json!(draw.between(1, 4));
     group["policy"] = json!(draw.one_of(&names));
     if draw.once_in(2) {

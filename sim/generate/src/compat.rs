@@ -23,7 +23,7 @@ pub mod parts {
 
 pub mod swarm {
     pub use crate::swarm::{
-        Injection as Disturbance, Injector as Swarm, Placement as Aim,
+        Injection as Disturbance, InjectionTiming as Aim, Injector as Swarm,
         SENTINEL_DECISIONS as SENTINEL_DECIDES, TargetSide as Side,
     };
 }

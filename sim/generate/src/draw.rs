@@ -28,8 +28,10 @@ impl Draw {
     }
 
     /// Returns one of the strings.
-    pub fn one_of<'t>(&mut self, them: &[&'t str]) -> &'t str {
-        them[self.chooser.below(self.stream, "part", them.len() as u64) as usize]
+    pub fn one_of<'t>(&mut self, options: &[&'t str]) -> &'t str {
+        options[self
+            .chooser
+            .below(self.stream, "part", options.len() as u64) as usize]
     }
 
     /// Returns one element of `list`.

@@ -21,8 +21,8 @@ pub enum PathSegment {
 pub fn places(scenario: &Value) -> Vec<JsonPath> {
     let mut places: Vec<JsonPath> = vec![Vec::new()];
     let mut next = 0;
-    while let Some(place) = places.get(next).cloned() {
-        let steps: Vec<PathSegment> = match at(scenario, &place) {
+    while let Some(path) = places.get(next).cloned() {
+        let steps: Vec<PathSegment> = match at(scenario, &path) {
             Some(Value::Object(members)) => {
                 members.keys().cloned().map(PathSegment::Member).collect()
             }
@@ -32,7 +32,7 @@ pub fn places(scenario: &Value) -> Vec<JsonPath> {
             }
         };
         let inner = steps.into_iter().map(|step| {
-            let mut inner = place.clone();
+            let mut inner = path.clone();
             inner.push(step);
             inner
         });
@@ -44,25 +44,25 @@ pub fn places(scenario: &Value) -> Vec<JsonPath> {
     places
 }
 
-/// Returns the value at `place`.
-pub fn at<'v>(value: &'v Value, place: &[PathSegment]) -> Option<&'v Value> {
-    place.iter().try_fold(value, |value, step| match step {
+/// Returns the value at `path`.
+pub fn at<'v>(value: &'v Value, path: &[PathSegment]) -> Option<&'v Value> {
+    path.iter().try_fold(value, |value, step| match step {
         PathSegment::Member(name) => value.get(name),
         PathSegment::Element(index) => value.get(index),
     })
 }
 
-fn at_mut<'v>(value: &'v mut Value, place: &[PathSegment]) -> Option<&'v mut Value> {
-    place.iter().try_fold(value, |value, step| match step {
+fn at_mut<'v>(value: &'v mut Value, path: &[PathSegment]) -> Option<&'v mut Value> {
+    path.iter().try_fold(value, |value, step| match step {
         PathSegment::Member(name) => value.get_mut(name),
         PathSegment::Element(index) => value.get_mut(index),
     })
 }
 
-/// Returns a copy of the scenario without the value at `place`.
-pub fn without(scenario: &Value, place: &[PathSegment]) -> Value {
+/// Returns a copy of the scenario without the value at `path`.
+pub fn without(scenario: &Value, path: &[PathSegment]) -> Value {
     let mut smaller = scenario.clone();
-    if let Some((last, outside)) = place.split_last() {
+    if let Some((last, outside)) = path.split_last() {
         match (at_mut(&mut smaller, outside), last) {
             (Some(Value::Object(members)), PathSegment::Member(name)) => {
                 members.remove(name);
@@ -76,10 +76,10 @@ pub fn without(scenario: &Value, place: &[PathSegment]) -> Value {
     smaller
 }
 
-/// Returns a copy of the scenario with `part` at `place`, if that exists.
-pub fn with(scenario: &Value, place: &[PathSegment], part: Value) -> Value {
+/// Returns a copy of the scenario with `part` at `path`, if that exists.
+pub fn with(scenario: &Value, path: &[PathSegment], part: Value) -> Value {
     let mut other = scenario.clone();
-    if let Some(old) = at_mut(&mut other, place) {
+    if let Some(old) = at_mut(&mut other, path) {
         *old = part;
     }
     other

@@ -6,17 +6,17 @@ use serde_json::Value;
 
 use crate::parts::{places, without};
 
-/// Removes parts of a scenario, large ones first, while it stays valid and `shows` returns `true`.
-/// Calls `shows` at most `tries` times.
+/// Removes parts of a scenario, large ones first, while it stays valid and `reproduces` returns `true`.
+/// Calls `reproduces` at most `tries` times.
 ///
 /// A removed part takes its default, so each remaining part either matters or is required.
 ///
 /// # Errors
-/// The first error of `shows`.
+/// The first error of `reproduces`.
 pub fn smallest<E>(
     scenario: Value,
     mut tries: u32,
-    mut shows: impl FnMut(&Value) -> Result<bool, E>,
+    mut reproduces: impl FnMut(&Value) -> Result<bool, E>,
 ) -> Result<Value, E> {
     let mut smallest = scenario;
     let mut needed = BTreeSet::new();
@@ -25,14 +25,14 @@ pub fn smallest<E>(
     let mut changed = false;
     loop {
         let places = places(&smallest);
-        let Some(place) = places.get(next) else {
+        let Some(path) = places.get(next) else {
             if !changed {
                 return Ok(smallest);
             }
             (next, changed) = (0, false);
             continue;
         };
-        let smaller = without(&smallest, place);
+        let smaller = without(&smallest, path);
         let text = smaller.to_string();
         if needed.contains(&text) || rebound_sim::scenario::parse(&text, "smaller.json").is_err() {
             next += 1;
@@ -42,7 +42,7 @@ pub fn smallest<E>(
             return Ok(smallest);
         }
         tries -= 1;
-        if shows(&smaller)? {
+        if reproduces(&smaller)? {
             // The next part has moved up to this index.
             smallest = smaller;
             changed = true;
@@ -81,9 +81,9 @@ mod tests {
 
     #[test]
     fn only_what_matters_is_left() {
-        let shows =
+        let reproduces =
             |scenario: &Value| Ok::<_, Infallible>(scenario.to_string().contains("FAILOVER"));
-        let Ok(smallest) = smallest(large(), 1_000, shows);
+        let Ok(smallest) = smallest(large(), 1_000, reproduces);
         let expected = json!({
             "name": "large",
             "nodes": [{"name": "a"}],
@@ -95,11 +95,11 @@ mod tests {
     #[test]
     fn it_ends_after_so_many_tries_with_the_best_so_far() {
         let mut tries = 0;
-        let shows = |_: &Value| {
+        let reproduces = |_: &Value| {
             tries += 1;
             Ok::<_, Infallible>(true)
         };
-        let Ok(smallest) = smallest(large(), 2, shows);
+        let Ok(smallest) = smallest(large(), 2, reproduces);
         assert_eq!(tries, 2);
         assert!(smallest.to_string().len() < large().to_string().len());
     }

@@ -36,7 +36,7 @@ pub(crate) type KeyEffects = Vec<(u32, KeyEffect)>;
 
 /// An operation with its interval.
 #[derive(Clone, Debug)]
-pub(crate) struct Invocation {
+pub(crate) struct KeyedCall {
     pub(crate) invoked: Time,
     /// `Time::NEVER` if the outcome is unknown.
     pub(crate) returned: Time,

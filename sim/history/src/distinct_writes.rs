@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{FailurePoint, Invocation, KeyEffect};
+use crate::call::{FailurePoint, KeyEffect, KeyedCall};
 use crate::search::Undecided;
 use crate::single::{
     Action, Operation, Value, first_violation, is_linearizable, prefix_until, prepare,
@@ -15,7 +15,7 @@ use crate::values::{ValueId, ValueTable};
 
 /// Converts the calls, or returns `None` if they need the general search.
 pub(crate) fn operations(
-    calls: &[Invocation],
+    calls: &[KeyedCall],
     initial: ValueId,
     values: &ValueTable,
 ) -> Option<Vec<Operation>> {
@@ -43,7 +43,7 @@ pub(crate) fn operations(
         Some(number) if counter => Value::Number(number),
         Some(_) | None => Value::Foreign,
     };
-    let operation = |(call, effect): (&Invocation, &KeyEffect)| {
+    let operation = |(call, effect): (&KeyedCall, &KeyEffect)| {
         let action = match effect {
             KeyEffect::Read(value) => Action::Read(read(*value)),
             KeyEffect::Write(ValueId::NIL) => Action::Remove,
@@ -66,7 +66,7 @@ pub(crate) fn operations(
     calls.iter().zip(&effects).map(operation).collect()
 }
 
-fn one_effect(call: &Invocation) -> Option<KeyEffect> {
+fn one_effect(call: &KeyedCall) -> Option<KeyEffect> {
     match &call.action[..] {
         [(_, effect)] => Some(*effect),
         _ => None,

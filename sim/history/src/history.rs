@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use clojure_reader::edn::{self, Edn};
 use rebound_engine::Time;
 
-use crate::call::{Invocation, KeyEffect, KeyEffects};
+use crate::call::{KeyEffect, KeyEffects, KeyedCall};
 use crate::error::ParseError;
 use crate::object::{ObjectKind, is_keyed, pair};
 use crate::parse::records;
@@ -59,7 +59,7 @@ pub struct History {
     pub(crate) keys: Vec<Edn<'static>>,
     pub(crate) values: ValueTable,
     /// The operations that observed a value or may have changed one.
-    pub(crate) calls: Vec<Invocation>,
+    pub(crate) calls: Vec<KeyedCall>,
     /// Parallel to `calls`.
     pub(crate) summaries: Vec<OperationSummary>,
 }
@@ -198,7 +198,7 @@ impl HistoryBuilder {
         let returned = known
             .filter(|_| reads)
             .map(|(_, end)| abbreviate(&end.value));
-        self.history.calls.push(Invocation {
+        self.history.calls.push(KeyedCall {
             invoked: Time(at as u64),
             returned: known.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
             action,

@@ -2,7 +2,7 @@
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{FailurePoint, Invocation, KeyEffect};
+use crate::call::{FailurePoint, KeyEffect, KeyedCall};
 use crate::distinct_writes;
 use crate::history::{History, OperationSummary};
 use crate::object::ObjectKind;
@@ -57,7 +57,7 @@ impl History {
         let mut violations = Vec::new();
         let mut undecided = None;
         for part in partition(self.keys.len(), &self.calls) {
-            let calls: Vec<Invocation> = part
+            let calls: Vec<KeyedCall> = part
                 .calls
                 .iter()
                 .map(|at| self.local_call(&part, *at))
@@ -81,11 +81,11 @@ impl History {
     }
 
     /// Returns a call with its keys renumbered within its partition.
-    fn local_call(&self, part: &Partition, at: usize) -> Invocation {
+    fn local_call(&self, part: &Partition, at: usize) -> KeyedCall {
         let call = &self.calls[at];
         let place = |key: &u32| part.keys.binary_search(key).map_or(0, |at| at as u32);
         let action = call.action.iter();
-        Invocation {
+        KeyedCall {
             action: action.map(|(key, effect)| (place(key), *effect)).collect(),
             ..*call
         }
@@ -97,7 +97,7 @@ impl History {
     /// If the search reaches a limit.
     fn search(
         &self,
-        calls: &[Invocation],
+        calls: &[KeyedCall],
         keys: usize,
         values: &mut ValueTable,
     ) -> Result<Option<FailurePoint>, Undecided> {
@@ -130,7 +130,7 @@ impl History {
         })))
     }
 
-    fn violation(&self, part: &Partition, calls: &[Invocation], found: FailurePoint) -> Violation {
+    fn violation(&self, part: &Partition, calls: &[KeyedCall], found: FailurePoint) -> Violation {
         let last = &calls[found.last];
         let names = part.keys.iter().map(|key| &self.keys[*key as usize]);
         let names: Vec<String> = match &self.keys[..] {

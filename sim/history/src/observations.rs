@@ -8,7 +8,7 @@ use std::ops::Bound;
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{Invocation, KeyEffect, text};
+use crate::call::{KeyEffect, KeyedCall, text};
 use crate::values::{ValueId, ValueTable};
 
 /// The remaining observations of one key.
@@ -30,7 +30,7 @@ pub(crate) struct Observations(Vec<KeyObservations>);
 
 impl Observations {
     /// Counts the observations of all `calls`.
-    pub(crate) fn new(keys: usize, calls: &[Invocation], values: &ValueTable) -> Observations {
+    pub(crate) fn new(keys: usize, calls: &[KeyedCall], values: &ValueTable) -> Observations {
         let mut observations = Observations(Vec::new());
         observations.0.resize_with(keys, KeyObservations::default);
         for (key, effect) in calls.iter().flat_map(|call| &call.action) {
@@ -48,7 +48,7 @@ impl Observations {
     }
 
     /// Removes the observations of a completed call.
-    pub(crate) fn on_complete(&mut self, call: &Invocation, values: &ValueTable) {
+    pub(crate) fn on_complete(&mut self, call: &KeyedCall, values: &ValueTable) {
         for (key, effect) in &call.action {
             let of = &mut self.0[*key as usize];
             let Some(value) = observed_value(*effect) else {

@@ -10,7 +10,7 @@ use crate::record::{HistoryRecord, RecordType, checked_value, truncate};
 /// # Errors
 /// If the text is in neither format, or a record is malformed.
 pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
-    let mut cursor = Cursor {
+    let mut cursor = TextCursor {
         text,
         at: 0,
         line: 1,
@@ -25,7 +25,7 @@ pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
 }
 
 /// A position in a text.
-struct Cursor<'a> {
+struct TextCursor<'a> {
     text: &'a str,
     at: usize,
     line: usize,
@@ -33,7 +33,7 @@ struct Cursor<'a> {
     line_start: usize,
 }
 
-impl<'a> Cursor<'a> {
+impl<'a> TextCursor<'a> {
     fn rest(&self) -> &'a str {
         &self.text[self.at..]
     }
@@ -70,7 +70,7 @@ impl<'a> Cursor<'a> {
 
 /// Parses maps, either bare or inside one vector or list. They are parsed one at a time, so that
 /// each record has a line number.
-fn parse_edn(mut cursor: Cursor<'_>) -> Result<Vec<HistoryRecord>, ParseError> {
+fn parse_edn(mut cursor: TextCursor<'_>) -> Result<Vec<HistoryRecord>, ParseError> {
     let (opened, closes) = (cursor.line, closing(cursor.rest()));
     if closes.is_some() {
         cursor.advance(1);

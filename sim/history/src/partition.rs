@@ -4,7 +4,7 @@
 //! Correctness Condition for Concurrent Objects", 1990). Keys that one operation touches together
 //! belong to one object.
 
-use crate::call::Invocation;
+use crate::call::KeyedCall;
 
 /// The indexes of one object's keys and calls.
 #[derive(Debug, Default)]
@@ -14,7 +14,7 @@ pub(crate) struct Partition {
 }
 
 /// Partitions a history with `keys` keys. The result is ordered by first key.
-pub(crate) fn partition(keys: usize, calls: &[Invocation]) -> Vec<Partition> {
+pub(crate) fn partition(keys: usize, calls: &[KeyedCall]) -> Vec<Partition> {
     // Union-find, with the lowest key of each set as its root.
     let mut parents: Vec<usize> = (0..keys).collect();
     let root = |parents: &[usize], mut key: usize| {

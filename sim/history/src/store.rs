@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
-use crate::call::{Invocation, KeyEffect, KeyEffects, text};
+use crate::call::{KeyEffect, KeyEffects, KeyedCall, text};
 use crate::observations::Observations;
 use crate::search::{Configuration, OpenOperations, SearchState, Specification};
 use crate::values::{ValueId, ValueTable};
@@ -60,7 +60,7 @@ impl<T: Ord + Clone> ListInterner<T> {
 
 /// The specification of a set of keys.
 pub(crate) struct StoreSpec<'a> {
-    calls: &'a [Invocation],
+    calls: &'a [KeyedCall],
     values: &'a mut ValueTable,
     holds: ListInterner<ValueId>,
     spent: ListInterner<(u32, u32)>,
@@ -74,7 +74,7 @@ impl<'a> StoreSpec<'a> {
     /// Creates the specification with these initial values. Values that will not be observed are
     /// merged, unless `exact` is true.
     pub(crate) fn new(
-        calls: &'a [Invocation],
+        calls: &'a [KeyedCall],
         first: Vec<ValueId>,
         values: &'a mut ValueTable,
         exact: bool,

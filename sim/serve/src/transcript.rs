@@ -21,7 +21,7 @@ pub(crate) struct InputMoment {
 /// The record of a session so far.
 #[derive(Debug, Default)]
 pub(crate) struct Transcript {
-    pub connections: Vec<ClientConnection>,
+    pub connections: Vec<WireConnection>,
     /// Indexed by [`CallId`].
     pub exchanges: Vec<WireExchange>,
     pub store: ContentStore,
@@ -38,14 +38,14 @@ impl Transcript {
         &self.exchanges[call.0 as usize]
     }
 
-    pub(crate) fn connection(&self, number: u32) -> &ClientConnection {
+    pub(crate) fn connection(&self, number: u32) -> &WireConnection {
         &self.connections[number as usize]
     }
 }
 
 /// A real client's connection.
 #[derive(Debug)]
-pub(crate) struct ClientConnection {
+pub(crate) struct WireConnection {
     /// The server's state for the connection.
     pub client: ClientInfo,
     /// The mode as of the replies delivered so far.

@@ -99,12 +99,12 @@ fn ablate_choices<'d>(
     variations: &VariationRunner,
     choices: impl Iterator<Item = &'d RecordedChoice> + Clone,
 ) -> Result<Vec<ChoiceAblation>, Error> {
-    let calm = choices
+    let resets = choices
         .clone()
         .cloned()
         .map(Variation::ResetChoice)
         .collect();
-    let survives = variations.try_all(calm)?;
+    let survives = variations.try_all(resets)?;
     let tried = choices
         .zip(survives)
         .map(|(choice, survives)| ChoiceAblation {
@@ -153,7 +153,7 @@ fn run_recorded(
         at: Time::ZERO,
         name: name.clone(),
         answer: *answer,
-        calm: *answer,
+        resets: *answer,
     };
     let decided = given.choices.iter().map(decided).collect();
     Ok((case.run(&mut NoTrace)?, decided))

@@ -38,11 +38,11 @@ impl VariationRunner<'_> {
     /// Runs each variation and returns whether it reproduces the finding.
     pub(super) fn try_all(&self, variations: Vec<Variation>) -> Result<Vec<bool>, Error> {
         let runner = || Runner::new(Arc::clone(&self.case.plan), self.case.behaviour);
-        let shows = |runner: &mut Runner, variation| {
+        let reproduces = |runner: &mut Runner, variation| {
             let report = self.run(runner, &variation);
             Ok(self.wanted.find(&report).is_some())
         };
-        Pool::new(self.threads, ResultOrder::OfJobs).results(variations, runner, shows)
+        Pool::new(self.threads, ResultOrder::OfJobs).results(variations, runner, reproduces)
     }
 
     fn run(&self, runner: &mut Runner, variation: &Variation) -> RunReport {

@@ -108,8 +108,10 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
         let mut start = 0;
         while start < schedule.choices.len() && trials < MAX_TRIALS {
             let choices = || schedule.choices.iter();
-            let kept = choices().take(start).chain(choices().skip(start + width));
-            let candidate = kept.map(|(name, answer)| (name.clone(), *answer)).collect();
+            let retained = choices().take(start).chain(choices().skip(start + width));
+            let candidate = retained
+                .map(|(name, answer)| (name.clone(), *answer))
+                .collect();
             trials += 1;
             if reproduces(&candidate) {
                 schedule = candidate;

@@ -69,7 +69,7 @@ impl<T: SavedWork> Checkpoint<T> {
 
 /// A checkpoint as it is written.
 #[derive(Serialize)]
-struct Envelope<'a, T> {
+struct CheckpointEnvelope<'a, T> {
     schema: String,
     origin: &'a Origin,
     checksum: String,
@@ -106,7 +106,7 @@ pub(super) fn write<T: SavedWork>(
     origin: &Origin,
     content: &T,
 ) -> Result<(), FileError> {
-    let envelope = Envelope {
+    let envelope = CheckpointEnvelope {
         schema: format!("{}/{VERSION}", T::KIND),
         origin,
         checksum: checksum::of_value(Some(origin), content),

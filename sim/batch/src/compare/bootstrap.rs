@@ -61,12 +61,12 @@ mod tests {
     #[test]
     fn equal_differences_give_an_empty_interval() {
         let found = intervals(&[vec![-3; 50], vec![0; 50]]);
-        let sure = |mean| MeanDifference {
+        let fixed = |mean| MeanDifference {
             mean,
             low: mean,
             high: mean,
         };
-        assert_eq!(found, [sure(-3.0), sure(0.0)]);
+        assert_eq!(found, [fixed(-3.0), fixed(0.0)]);
         assert!(intervals(&[]).is_empty());
     }
 

@@ -153,11 +153,11 @@ impl Spread {
             });
             index.map_or(*max, |(value, _)| *value)
         };
-        let weighed = counts
+        let weighted_values = counts
             .iter()
             .map(|(value, count)| u128::from(*value) * u128::from(*count));
         Spread {
-            mean: weighed.sum::<u128>() as f64 / total as f64,
+            mean: weighted_values.sum::<u128>() as f64 / total as f64,
             p50: ranked(50),
             p99: ranked(99),
             max: *max,

@@ -93,8 +93,8 @@ pub enum CompareOutcome {
 /// # Errors
 /// If the list is empty or has a duplicate.
 pub fn check_behaviours(behaviours: &[&'static Behaviour]) -> Result<(), Error> {
-    for (place, behaviour) in behaviours.iter().enumerate() {
-        let mut before = behaviours[..place].iter();
+    for (index, behaviour) in behaviours.iter().enumerate() {
+        let mut before = behaviours[..index].iter();
         if before.any(|other| other.name == behaviour.name) {
             return Err(Error::Input(format!(
                 "behaviour \"{}\" is named twice",

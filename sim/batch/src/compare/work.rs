@@ -50,8 +50,8 @@ impl CompareWork<'_> {
     /// If the model panics or the seed is not deterministic.
     pub fn seed(&self, runners: &mut [Option<Runner>], seed: u64) -> Result<Runs, Error> {
         let each = runners.iter_mut().zip(self.behaviours);
-        each.map(|(kept, behaviour)| {
-            let run = match kept {
+        each.map(|(retained, behaviour)| {
+            let run = match retained {
                 Some(runner) => measure_run(self.plan, behaviour, runner, seed),
                 None => measure_run(self.plan, behaviour, &mut self.runner(behaviour), seed),
             };

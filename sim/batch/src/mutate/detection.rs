@@ -92,16 +92,16 @@ impl<'a> UnmodifiedRuns<'a> {
         let mut runner = Runner::new(Arc::clone(&self.plan), broken);
         let mut tally = ExpectationTally::new(&self.expectation);
         let mut reached = false;
-        for (seed, sound) in self.seeds.0.clone().zip(&self.runs) {
+        for (seed, unmodified) in self.seeds.0.clone().zip(&self.runs) {
             let run = match catch_panic(|| runner.run(seed, &mut NoTrace)) {
                 Ok(run) => run,
                 // A violated invariant counts as detection, because it would also fail `check`.
                 Err(panic) => return noticed(Some(seed), format!("internal error: {panic}")),
             };
-            reached |= run.trace_hash != sound.trace_hash;
+            reached |= run.trace_hash != unmodified.trace_hash;
             tally.add(seed, &run);
             if tally.is_refuted_early() {
-                return noticed(Some(seed), describe_difference(&run, sound));
+                return noticed(Some(seed), describe_difference(&run, unmodified));
             }
         }
         match (tally.passed(), reached) {
@@ -146,12 +146,12 @@ fn implicit_expectation(runs: &[RunReport]) -> Expectation {
 }
 
 /// Describes how a mutant's run differs from the unmodified run with the same seed.
-fn describe_difference(run: &RunReport, sound: &RunDigest) -> String {
+fn describe_difference(run: &RunReport, unmodified: &RunDigest) -> String {
     let found: Vec<&str> = run.found().collect();
     let new = found
         .iter()
-        .filter(|check| !sound.found.iter().any(|was| was == *check));
-    let gone = sound
+        .filter(|check| !unmodified.found.iter().any(|was| was == *check));
+    let gone = unmodified
         .found
         .iter()
         .filter(|was| !found.contains(&was.as_str()));

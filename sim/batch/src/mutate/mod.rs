@@ -66,21 +66,24 @@ pub fn mutate(
         of: (options.plans.len() * (1 + options.defects.len())) as u64,
         observer,
     };
-    let sound = work.run_all(options.plans.iter().collect(), |plan| {
+    let unmodified = work.run_all(options.plans.iter().collect(), |plan| {
         let behaviour = options.behaviour.unwrap_or(plan.behaviour);
         UnmodifiedRuns::run(plan, behaviour, &options.seeds)
     })?;
     let mut pairs = Vec::new();
-    for (index, sound) in sound.iter().enumerate() {
-        if sound.report.unexpected.is_none() {
+    for (index, unmodified) in unmodified.iter().enumerate() {
+        if unmodified.report.unexpected.is_none() {
             pairs.extend(options.defects.iter().map(|defect| (index, *defect)));
         }
     }
-    work.of = (sound.len() + pairs.len()) as u64;
+    work.of = (unmodified.len() + pairs.len()) as u64;
     let tried = work.run_all(pairs, |(index, defect)| {
-        Ok((index, sound[index].try_defect(defect)))
+        Ok((index, unmodified[index].try_defect(defect)))
     })?;
-    let mut scenarios: Vec<ScenarioMutants> = sound.into_iter().map(|sound| sound.report).collect();
+    let mut scenarios: Vec<ScenarioMutants> = unmodified
+        .into_iter()
+        .map(|unmodified| unmodified.report)
+        .collect();
     for (index, tried) in tried {
         scenarios[index].broken.push(tried);
     }

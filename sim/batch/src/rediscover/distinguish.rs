@@ -21,24 +21,25 @@ const CONTINUATIONS: u64 = 6;
 /// Once two models diverge, they also get different random choices. So the difference must persist
 /// when all choices are drawn afresh from that instant. A panic of the mutant also counts.
 pub(super) fn distinguishes(
-    tried: &ExecutedTrial,
-    sound: &'static Behaviour,
+    executed: &ExecutedTrial,
+    unmodified: &'static Behaviour,
     broken: &'static Behaviour,
 ) -> bool {
-    let seed = tried.trial.seed;
-    let world = |behaviour| Runner::new(Arc::clone(&tried.plan), behaviour);
+    let seed = executed.trial.seed;
+    let world = |behaviour| Runner::new(Arc::clone(&executed.plan), behaviour);
     let differs = catch_panic(|| {
         let mut broken = world(broken);
-        let mut differences = finding_differences(&tried.report, &broken.run(seed, &mut NoTrace));
+        let mut differences =
+            finding_differences(&executed.report, &broken.run(seed, &mut NoTrace));
         if differences.is_empty() {
             return false;
         }
-        let mut worlds = [world(sound), broken];
+        let mut worlds = [world(unmodified), broken];
         let at = divergence_time(&mut worlds, seed);
         (1..=CONTINUATIONS).all(|future| {
             let run = |world: &mut Runner| world.run_reseeded(seed, (at, future), &mut NoTrace);
-            let [sound, broken] = worlds.each_mut().map(run);
-            differences = &differences & &finding_differences(&sound, &broken);
+            let [unmodified, broken] = worlds.each_mut().map(run);
+            differences = &differences & &finding_differences(&unmodified, &broken);
             !differences.is_empty()
         })
     });

@@ -124,15 +124,15 @@ impl<'t> Reruns<'t> {
         if !hazard.is_in(&self.tried.report) {
             return Ok(false);
         }
-        let stays = |place: &usize| {
-            let means = action_kinds(&plan.timeline[*place].action);
-            *place < self.own || means.iter().all(|one| hazard.by.contains(one))
+        let stays = |index: &usize| {
+            let means = action_kinds(&plan.timeline[*index].action);
+            *index < self.own || means.iter().all(|one| hazard.by.contains(one))
         };
         let left = (0..plan.timeline.len()).filter(stays).collect();
         let report = match self.reports.entry(left) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
-                let items = new.key().iter().map(|place| plan.timeline[*place].clone());
+                let items = new.key().iter().map(|index| plan.timeline[*index].clone());
                 let less = Plan {
                     timeline: items.collect(),
                     ..Plan::clone(plan)

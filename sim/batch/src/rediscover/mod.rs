@@ -93,14 +93,14 @@ impl SearchBenchmark {
             && let Some(round) = fuzzer.round()
         {
             for (seed, trial) in round {
-                let tried = fuzzer.run(&trial)?;
-                fuzzer.learn(&tried);
-                let mut reruns = Reruns::new(&tried, &self.plan, self.behaviour);
+                let executed = fuzzer.run(&trial)?;
+                fuzzer.learn(&executed);
+                let mut reruns = Reruns::new(&executed, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {
                         SearchTarget::Hazard(hazard) => reruns.shows(hazard)?,
                         SearchTarget::Broken(broken) => {
-                            distinguishes(&tried, self.behaviour, broken)
+                            distinguishes(&executed, self.behaviour, broken)
                         }
                     };
                     if is_found {

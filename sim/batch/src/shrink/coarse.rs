@@ -19,7 +19,7 @@ use super::candidate::{Candidate, list};
 use super::search::Shrinker;
 
 /// The client that a finding concerns, and its command.
-struct AffectedClient {
+struct FindingClient {
     name: String,
     group: usize,
     place: usize,
@@ -29,16 +29,16 @@ struct AffectedClient {
     issued: Option<Time>,
 }
 
-impl AffectedClient {
+impl FindingClient {
     /// Returns `None` if the finding concerns nodes or keys.
-    fn of(finding: &Finding, plan: &Plan) -> Option<AffectedClient> {
+    fn of(finding: &Finding, plan: &Plan) -> Option<FindingClient> {
         let data = finding.data.as_ref()?;
         let client = data.client?;
         let (group, place) = plan.group_of(client.0);
         let name = plan.client_name(client);
         let command = data.command;
         let command = command.map(|(number, kind)| (number, kind.name().to_ascii_lowercase()));
-        Some(AffectedClient {
+        Some(FindingClient {
             group,
             place: place as usize,
             command,
@@ -58,10 +58,10 @@ impl<F: FnMut(&Record)> Sink for FnSink<F> {
 }
 
 /// Returns the client of the best candidate's finding, and that candidate's plan.
-fn affected_client(search: &Shrinker<'_>) -> Option<(AffectedClient, Arc<Plan>)> {
+fn affected_client(search: &Shrinker<'_>) -> Option<(FindingClient, Arc<Plan>)> {
     let finding = search.wanted.same.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
-    Some((AffectedClient::of(finding, &plan)?, plan))
+    Some((FindingClient::of(finding, &plan)?, plan))
 }
 
 /// Keeps only the affected client in each of `scenarios`. The largest reductions come first.
@@ -206,13 +206,13 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
         one.remove("count");
     }
     one["workload"]["mix"] = json!({"set": 1});
-    let mut alone = Candidate {
+    let mut without_clients = Candidate {
         scenario: scenario.clone(),
         choices: Arc::default(),
     };
-    alone.scenario["clients"] = json!([]);
+    without_clients.scenario["clients"] = json!([]);
     let after = [1, 10, 100, 1_000].map(Duration::millis);
-    let instants = change_times(&alone);
+    let instants = change_times(&without_clients);
     let instants = instants
         .iter()
         .flat_map(|at| after.map(|after| at.since(Time::ZERO) + after));
@@ -225,7 +225,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
             client["arrive"] = json!(instant);
             client
         });
-        let mut run = alone.clone();
+        let mut run = without_clients.clone();
         run.scenario["clients"] = clients.collect();
         Edit::Run(run)
     };
@@ -275,7 +275,7 @@ pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
     edits
 }
 
-impl AffectedClient {
+impl FindingClient {
     /// Returns the client's group, reduced to this client.
     fn group(&self, scenario: &Value) -> Value {
         let mut group = scenario["clients"][self.group].clone();
@@ -290,7 +290,7 @@ impl AffectedClient {
         group
     }
 
-    /// Returns variants of [`AffectedClient::group`], the simplest first: a client that issues only the
+    /// Returns variants of [`FindingClient::group`], the simplest first: a client that issues only the
     /// command at its original time, or that arrives then. Each comes with its number of commands,
     /// or 0 if that is unchanged.
     fn groups(&self, scenario: &Value) -> Vec<(Value, u32)> {
@@ -385,9 +385,9 @@ fn rename_client_choices(choices: &Schedule, client: &str) -> Schedule {
 /// Returns the scenario with the faults that `seed` schedules as fixed timeline steps.
 pub(super) fn fix_random_faults(scenario: &Value, plan: &Plan, seed: u64) -> Option<Value> {
     let may = scenario.get("faults")?.get("may")?.as_array()?;
-    let mut sure = scenario.clone();
-    sure.as_object_mut()?.remove("faults");
-    let mut steps = list(&sure, "timeline").to_vec();
+    let mut fixed = scenario.clone();
+    fixed.as_object_mut()?.remove("faults");
+    let mut steps = list(&fixed, "timeline").to_vec();
     for (fault, drawn) in may.iter().zip(random_faults(plan, seed)) {
         if !drawn.happens {
             continue;
@@ -406,6 +406,6 @@ pub(super) fn fix_random_faults(scenario: &Value, plan: &Plan, seed: u64) -> Opt
         }
         steps.push(json!({"at": drawn.begins.since(Time::ZERO), "do": action}));
     }
-    sure["timeline"] = Value::Array(steps);
-    Some(sure)
+    fixed["timeline"] = Value::Array(steps);
+    Some(fixed)
 }

@@ -112,7 +112,7 @@ pub fn shrink(
     let wanted = FindingSignature::of(finding);
     let scenario = strip_scenario(case);
     let seeded = case.given_choices().is_none();
-    let sure = seeded
+    let fixed = seeded
         .then(|| coarse::fix_random_faults(&scenario, plan, case.seed))
         .flatten();
     let first = Candidate {
@@ -134,7 +134,7 @@ pub fn shrink(
     };
 
     let mut search = Shrinker::new(wanted, first, report, options, observer);
-    let scenarios: Vec<&Value> = sure.iter().chain([&scenario]).collect();
+    let scenarios: Vec<&Value> = fixed.iter().chain([&scenario]).collect();
     let complete = match reduce(&mut search, &scenarios) {
         Ok(()) => true,
         Err(Interruption::Early) => false,
@@ -225,12 +225,12 @@ fn reduce(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), Interru
 
 /// Tries the largest reductions: a single client, or all clients with default choices.
 fn reduce_coarsely(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), Interruption> {
-    let mut bold = coarse::only_client(search, scenarios);
+    let mut coarse_edits = coarse::only_client(search, scenarios);
     for scenario in scenarios {
-        bold.extend(coarse::at_each_node(scenario));
+        coarse_edits.extend(coarse::at_each_node(scenario));
     }
     for scenario in scenarios {
-        bold.extend(coarse::with_default_choices(scenario, &search.best.choices));
+        coarse_edits.extend(coarse::with_default_choices(scenario, &search.best.choices));
     }
     // With default choices, clients may issue more commands at first.
     let SizeLimit { events, commands } = search.size_limit();
@@ -238,7 +238,7 @@ fn reduce_coarsely(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<()
         events: 2 * events,
         commands: 2 * commands + 10,
     };
-    search.first_within(&bold, twice)?;
+    search.first_within(&coarse_edits, twice)?;
     search.pass(edits::limits)?;
     Ok(())
 }

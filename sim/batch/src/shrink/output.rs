@@ -57,11 +57,11 @@ fn description(run: &Candidate, same: &FindingSignature) -> String {
         .chain(choices)
         .map(|clause| sentence(&clause))
         .collect();
-    let shows = format!("It shows {same}.");
+    let reproduces = format!("It shows {same}.");
     if sentences.is_empty() {
-        shows
+        reproduces
     } else {
-        format!("{} {shows}", sentences.join(" "))
+        format!("{} {reproduces}", sentences.join(" "))
     }
 }
 
@@ -125,14 +125,14 @@ pub fn text(scenario: &Value) -> String {
     let Some(fields) = scenario.as_object() else {
         return scenario.to_string();
     };
-    let place = |name: &str| {
+    let index = |name: &str| {
         ORDER
             .iter()
             .position(|known| *known == name)
             .unwrap_or(ORDER.len())
     };
     let mut names: Vec<&String> = fields.keys().collect();
-    names.sort_by_key(|name| (place(name), name.as_str()));
+    names.sort_by_key(|name| (index(name), name.as_str()));
     let lines = names.into_iter().map(|name| {
         let value = &fields[name];
         let value = match (value.as_array(), value.as_object()) {

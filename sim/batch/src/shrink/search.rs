@@ -80,7 +80,7 @@ impl<'o> Shrinker<'o> {
             };
             match self.first_within(left, self.size_limit())? {
                 // The kept edit drops out of the list, so its successor has this index.
-                Some(place) => (next, kept) = (next + place, true),
+                Some(index) => (next, kept) = (next + index, true),
                 None => return Ok(kept),
             }
         }
@@ -141,10 +141,10 @@ impl<'o> Shrinker<'o> {
         if let Ok(known) = self.rejected.get_mut() {
             known.extend(results.rejected);
         }
-        if let Some((place, candidate, report)) = results.found {
+        if let Some((index, candidate, report)) = results.found {
             self.best = candidate.without_unmet(&report);
             self.report = *report;
-            return Ok(Some(place));
+            return Ok(Some(index));
         }
         if results.ended {
             Err(Interruption::Early)
@@ -177,7 +177,7 @@ struct TrialCollector<'a> {
 impl Collector<(Candidate, Option<u128>, TrialResult)> for TrialCollector<'_> {
     fn done(
         &mut self,
-        place: usize,
+        index: usize,
         (candidate, key, trial): (Candidate, Option<u128>, TrialResult),
     ) {
         if self.found.is_some() || self.ended {
@@ -186,7 +186,7 @@ impl Collector<(Candidate, Option<u128>, TrialResult)> for TrialCollector<'_> {
         self.trials += u64::from(trial.cost > 0);
         self.cost += trial.cost;
         match trial.shown {
-            Some(shown) => self.found = Some((place, candidate, shown)),
+            Some(shown) => self.found = Some((index, candidate, shown)),
             None => self.rejected.extend(key),
         }
         self.ended = self.found.is_none() && self.cost > EVENT_BUDGET;

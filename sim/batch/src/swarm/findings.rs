@@ -144,35 +144,35 @@ impl FindingLog {
         &self,
         fuzzer: &Fuzzer,
         seed: u64,
-        tried: &ExecutedTrial,
+        executed: &ExecutedTrial,
         stop: &StopFlag,
     ) -> Result<MinimisedFindings, Error> {
-        let found = signatures(&tried.report);
+        let found = signatures(&executed.report);
         if found.iter().any(|same| !self.0.contains_key(same)) {
-            let again = fuzzer.report(&tried.trial)?.trace_hash;
-            check_trace(tried.trial.seed, &tried.report.trace_hash, &again)?;
+            let again = fuzzer.report(&executed.trial)?.trace_hash;
+            check_trace(executed.trial.seed, &executed.report.trace_hash, &again)?;
         }
         // The findings of one run mostly need the same smaller trials, so their results are cached.
-        let mut smaller = vec![(tried.trial.clone(), found.clone())];
-        let mut shows = |trial: &Trial, same: &FindingSignature| {
+        let mut smaller = vec![(executed.trial.clone(), found.clone())];
+        let mut reproduces = |trial: &Trial, same: &FindingSignature| {
             let known = smaller.iter().position(|(one, _)| one.added == trial.added);
             if known.is_none() && stop.is_set() {
                 return false;
             }
-            let place = known.unwrap_or_else(|| {
+            let index = known.unwrap_or_else(|| {
                 let found = fuzzer.report(trial).map(|report| signatures(&report));
                 smaller.push((trial.clone(), found.unwrap_or_default()));
                 smaller.len() - 1
             });
-            smaller[place].1.contains(same)
+            smaller[index].1.contains(same)
         };
         let examined = found.into_iter().map(|same| {
             let rest = match self.0.get(&same) {
-                None => Some(tried.trial.clone()),
-                Some(known) => known.without_known_sets(seed, &tried.trial),
+                None => Some(executed.trial.clone()),
+                Some(known) => known.without_known_sets(seed, &executed.trial),
             };
-            let rest = rest.filter(|rest| shows(rest, &same));
-            let least = rest.map(|rest| rest.minimise(|fewer| shows(fewer, &same)));
+            let rest = rest.filter(|rest| reproduces(rest, &same));
+            let least = rest.map(|rest| rest.minimise(|fewer| reproduces(fewer, &same)));
             (same, least)
         });
         Ok(MinimisedFindings(examined.collect()))

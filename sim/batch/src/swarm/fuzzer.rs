@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_generate::Draw;
-use rebound_generate::swarm::{Injector, Placement};
+use rebound_generate::swarm::{InjectionTiming, Injector};
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
@@ -96,12 +96,12 @@ impl Fuzzer {
     fn trial(&mut self, seed: u64) -> Trial {
         let draw = &mut Draw::of(seed, "swarm");
         let added = match self.guide {
-            Guide::Nothing => self.swarm.blind(Placement::Anywhere, draw),
-            Guide::Moments => self.swarm.blind(Placement::Moments, draw),
+            Guide::Nothing => self.swarm.blind(InjectionTiming::Anywhere, draw),
+            Guide::Moments => self.swarm.blind(InjectionTiming::Moments, draw),
             // Without fresh plain runs, every trial would start like the first seed.
             Guide::Coverage if self.corpus.is_empty() || draw.once_in(16) => Vec::new(),
             // Unguided runs cover the differences that abstract states ignore.
-            Guide::Coverage if draw.once_in(8) => self.swarm.blind(Placement::Anywhere, draw),
+            Guide::Coverage if draw.once_in(8) => self.swarm.blind(InjectionTiming::Anywhere, draw),
             Guide::Coverage => match self.corpus.follow(&self.swarm, draw) {
                 // An injection that waits for a trigger also hits under another seed.
                 Some(trial) if draw.once_in(5) => return Trial { seed, ..trial },
@@ -129,7 +129,7 @@ impl Fuzzer {
     /// If the model panics.
     pub(crate) fn run(&self, trial: &Trial) -> Result<ExecutedTrial, Error> {
         let plan = self.plan(trial)?;
-        let tried = catch_run_panic(&plan, self.behaviour, trial.seed, || {
+        let executed = catch_run_panic(&plan, self.behaviour, trial.seed, || {
             let mut runner = Runner::new(Arc::clone(&plan), self.behaviour);
             let mut sink = CoverageSink::new(&plan);
             let report = runner.run(trial.seed, &mut sink);
@@ -143,7 +143,7 @@ impl Fuzzer {
                 visited: sink.visited(),
             }
         });
-        tried.map_err(|error| self.add_scenario_to_panic(error, trial))
+        executed.map_err(|error| self.add_scenario_to_panic(error, trial))
     }
 
     /// Executes a trial without recording coverage.
@@ -176,11 +176,12 @@ impl Fuzzer {
 
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point or a new kind
     /// of finding.
-    pub(crate) fn learn(&mut self, tried: &ExecutedTrial) -> bool {
+    pub(crate) fn learn(&mut self, executed: &ExecutedTrial) -> bool {
         let known = self.found.len();
-        self.found.extend(signatures(&tried.report));
-        let is_new = self.coverage.add(&tried.visited.points) || self.found.len() > known;
-        self.corpus.add(&tried.trial, &tried.visited.route, is_new);
+        self.found.extend(signatures(&executed.report));
+        let is_new = self.coverage.add(&executed.visited.points) || self.found.len() > known;
+        self.corpus
+            .add(&executed.trial, &executed.visited.route, is_new);
         is_new
     }
 

@@ -128,8 +128,8 @@ pub fn swarm(
         && collector.tick().is_continue()
     {
         let run = |(seed, trial): &(u64, _), stop: &_| {
-            let tried = fuzzer.run(trial)?;
-            Ok::<_, Error>((finds.examine(&fuzzer, *seed, &tried, stop)?, tried))
+            let executed = fuzzer.run(trial)?;
+            Ok::<_, Error>((finds.examine(&fuzzer, *seed, &executed, stop)?, executed))
         };
         pool.run(
             &round,
@@ -137,11 +137,12 @@ pub fn swarm(
             |(), job, stop| run(job, stop).into(),
             &mut collector,
         )?;
-        for ((seed, _), (examined, tried)) in round.iter().zip(std::mem::take(&mut collector.round))
+        for ((seed, _), (examined, executed)) in
+            round.iter().zip(std::mem::take(&mut collector.round))
         {
             if !collector.is_covered(options) {
                 finds.add(*seed, examined);
-                collector.take(*seed, tried, &mut fuzzer);
+                collector.take(*seed, executed, &mut fuzzer);
             }
         }
     }
@@ -174,14 +175,14 @@ impl<O: Observer<SweepProgress>> SwarmCollector<'_, O> {
     }
 
     /// Adds the run of a seed. Seeds must be added in ascending order.
-    fn take(&mut self, seed: u64, tried: ExecutedTrial, fuzzer: &mut Fuzzer) {
-        self.without_new = if fuzzer.learn(&tried) {
+    fn take(&mut self, seed: u64, executed: ExecutedTrial, fuzzer: &mut Fuzzer) {
+        self.without_new = if fuzzer.learn(&executed) {
             0
         } else {
             self.without_new + 1
         };
-        self.tally.add(seed, &tried.report);
-        self.tally.merge(tried.tally);
+        self.tally.add(seed, &executed.report);
+        self.tally.merge(executed.tally);
     }
 
     fn report(&self, options: &SwarmOptions, fuzzer: &Fuzzer, finds: &FindingLog) -> SwarmReport {
@@ -201,11 +202,11 @@ impl<O: Observer<SweepProgress>> SwarmCollector<'_, O> {
 impl<O: Observer<SweepProgress>> Collector<(MinimisedFindings, ExecutedTrial)>
     for SwarmCollector<'_, O>
 {
-    fn done(&mut self, _: usize, (examined, tried): (MinimisedFindings, ExecutedTrial)) {
+    fn done(&mut self, _: usize, (examined, executed): (MinimisedFindings, ExecutedTrial)) {
         self.progress.seeds += 1;
-        self.progress.events += tried.report.events;
-        self.progress.flagged += u64::from(tried.report.verdict == Verdict::Flagged);
-        self.round.push((examined, tried));
+        self.progress.events += executed.report.events;
+        self.progress.flagged += u64::from(executed.report.verdict == Verdict::Flagged);
+        self.round.push((examined, executed));
     }
 
     fn tick(&mut self) -> ControlFlow<()> {

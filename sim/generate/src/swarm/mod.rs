@@ -1,7 +1,7 @@
 //! Random injections for the fault search.
 //!
 //! A run adds a few [`Injection`]s, each of one [`Feature`]. They are aimed at a [`Scene`] of an
-//! earlier run, or placed without feedback ([`Placement`]).
+//! earlier run, or placed without feedback ([`InjectionTiming`]).
 //!
 //! Injections become ordinary timeline items and client groups, so each run is a self-contained
 //! scenario that can be replayed without this module.
@@ -32,7 +32,7 @@ pub use crate::compat::swarm::*;
 
 /// The placement of injections without feedback from earlier runs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Placement {
+pub enum InjectionTiming {
     /// At a uniformly random time and node.
     Anywhere,
     /// On failover triggers and near the operator's steps. Each run enables about half of the
@@ -105,9 +105,9 @@ impl Injector {
     }
 
     /// Returns a full budget of injections, placed without feedback.
-    pub fn blind(&self, aim: Placement, draw: &mut Draw) -> Vec<Injection> {
+    pub fn blind(&self, aim: InjectionTiming, draw: &mut Draw) -> Vec<Injection> {
         let mut features = self.features.clone();
-        features.retain(|_| aim == Placement::Anywhere || draw.once_in(2));
+        features.retain(|_| aim == InjectionTiming::Anywhere || draw.once_in(2));
         if features.is_empty() {
             return Vec::new();
         }
@@ -124,9 +124,11 @@ impl Injector {
             let node = *draw.entry(&nodes);
             scene.about[0] = Some(node);
             let moment = match aim {
-                Placement::Anywhere => InjectionStart::at(any_time),
-                Placement::Moments if draw.once_in(4) => InjectionStart::near(step, draw),
-                Placement::Moments => InjectionStart::on_trigger(&self.plan, node, step, draw),
+                InjectionTiming::Anywhere => InjectionStart::at(any_time),
+                InjectionTiming::Moments if draw.once_in(4) => InjectionStart::near(step, draw),
+                InjectionTiming::Moments => {
+                    InjectionStart::on_trigger(&self.plan, node, step, draw)
+                }
             };
             let side = *draw.entry(&TargetSide::BOTH);
             self.inject((feature, side), &scene, moment, draw)

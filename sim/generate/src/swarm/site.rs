@@ -57,8 +57,8 @@ impl InjectionSite<'_> {
             Feature::ClientPause => {
                 // The pause may outlast all faults, as when an operator forgets to lift it.
                 let ms = 2 * self.length(draw) / 1_000_000;
-                let whom = draw.one_of(&["WRITE", "ALL"]);
-                here(&format!("CLIENT PAUSE {ms} {whom}"))
+                let mode = draw.one_of(&["WRITE", "ALL"]);
+                here(&format!("CLIENT PAUSE {ms} {mode}"))
             }
             Feature::ClientKill => {
                 let kind = draw.one_of(&["normal", "pubsub", "replica"]);
@@ -173,13 +173,13 @@ impl InjectionSite<'_> {
         let groups = &self.plan.groups;
         let first = draw.between(0, groups.len() as u64 - 1) as usize;
         let places = (0..groups.len()).cycle().skip(first).take(NEWCOMERS);
-        let newcomer = |place: usize| {
-            let mut group: Value = self.plan.written["clients"][place].clone();
-            let workload = &groups[place].workload;
+        let newcomer = |index: usize| {
+            let mut group: Value = self.plan.written["clients"][index].clone();
+            let workload = &groups[index].workload;
             let few = 12 * u64::from(workload.pipeline);
             group["count"] = json!(1);
             group["workload"]["commands"] = json!(workload.commands.unwrap_or(few).min(few));
-            if groups[place].policy.sentinel.is_none() && !draw.once_in(4) {
+            if groups[index].policy.sentinel.is_none() && !draw.once_in(4) {
                 group["start"] = json!(self.name(self.node));
             }
             // Fast clients hit a window of a millisecond, and slow ones stay for seconds.

@@ -8,10 +8,10 @@ use rebound_sim::scenario::{Plan, StepTiming, Trigger, load, parse};
 use rebound_sim::valkey::NodeId;
 use serde_json::json;
 
-use super::{Feature, Injector, Placement, Scene, TargetSide};
+use super::{Feature, InjectionTiming, Injector, Scene, TargetSide};
 use crate::Draw;
 
-const AIMS: [Placement; 2] = [Placement::Anywhere, Placement::Moments];
+const AIMS: [InjectionTiming; 2] = [InjectionTiming::Anywhere, InjectionTiming::Moments];
 
 /// Returns the library's scenarios and some random ones.
 fn plans() -> Vec<Arc<Plan>> {

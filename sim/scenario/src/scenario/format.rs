@@ -327,7 +327,7 @@ pub struct TriggerSpec {
     /// The node. With `says` a Sentinel, or `sentinel` for any of them.
     pub node: String,
     /// Its `master_failover_state` becomes this.
-    pub failover_state: Option<FailoverPhase>,
+    pub failover_state: Option<FailoverStateName>,
     /// It takes on this role.
     pub becomes: Option<RoleName>,
     /// It is about to send this; the action comes first, so a cut or a reset affects the message.
@@ -347,8 +347,8 @@ pub struct TriggerSpec {
 
 /// A failover state, as `INFO` names it.
 #[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum FailoverPhase {
+#[serde(rename = "FailoverPhase", rename_all = "kebab-case")]
+pub enum FailoverStateName {
     /// None.
     NoFailover,
     /// The old primary waits until the target has caught up.
@@ -532,14 +532,14 @@ pub struct RandomFaults {
     /// The maximum number of faults in one run. Default: all.
     pub budget: Option<u32>,
     /// The faults; each is drawn once per run.
-    pub may: Vec<RandomFault>,
+    pub may: Vec<RandomFaultSpec>,
 }
 
 /// A random fault.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a fault, which is an object")]
 #[serde(rename = "May")]
-pub struct RandomFault {
+pub struct RandomFaultSpec {
     /// The probability that a run has it, in parts per million. Default 1,000,000: always.
     pub chance_ppm: Option<u32>,
     /// The interval from which its start is drawn uniformly.

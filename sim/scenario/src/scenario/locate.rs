@@ -12,8 +12,8 @@ pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
     let mut found = scanner.at;
     for segment in segments(path) {
         let entered = match segment {
-            PathSegment::Key(key) => scanner.enter_key(key),
-            PathSegment::Index(index) => scanner.enter_index(index),
+            PathPart::Key(key) => scanner.enter_key(key),
+            PathPart::Index(index) => scanner.enter_index(index),
         };
         match entered {
             Some(()) => found = scanner.at,
@@ -26,19 +26,17 @@ pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
     Some((line, column))
 }
 
-enum PathSegment<'p> {
+enum PathPart<'p> {
     Key(&'p str),
     Index(usize),
 }
 
-fn segments(path: &str) -> impl Iterator<Item = PathSegment<'_>> {
+fn segments(path: &str) -> impl Iterator<Item = PathPart<'_>> {
     path.split(['.', '['])
         .filter(|part| !part.is_empty())
         .map(|part| match part.strip_suffix(']') {
-            Some(index) => index
-                .parse()
-                .map_or(PathSegment::Key(part), PathSegment::Index),
-            None => PathSegment::Key(part),
+            Some(index) => index.parse().map_or(PathPart::Key(part), PathPart::Index),
+            None => PathPart::Key(part),
         })
 }
 

@@ -31,7 +31,7 @@ use crate::resp::{Arg, Frame};
 use crate::config::SessionConfig;
 use crate::step::ClientAction;
 use crate::transcript::{
-    ClientConnection, ClosedBy, InputMoment, SubscriptionEvent, Transcript, WireExchange,
+    ClosedBy, InputMoment, SubscriptionEvent, Transcript, WireConnection, WireExchange,
 };
 
 /// The commands whose subcommands do not read or write an application's data.
@@ -55,7 +55,7 @@ pub(crate) trait Frontend {
     fn hang_up(&mut self, _connection: u32, _how: CloseReason) {}
 
     /// Reports that a request has received its reply.
-    fn on_reply(&mut self, _: &ClientConnection, _: &WireExchange) {}
+    fn on_reply(&mut self, _: &WireConnection, _: &WireExchange) {}
 }
 
 /// The state of the simulation that a [`Frontend`] needs.
@@ -135,7 +135,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
     fn open(&mut self, address: Addr, port: u16, effects: &mut Effects) {
         let conn = self.transcript.connections.len() as u32;
         let sentinel = self.setting.plan.sentinel_listening(address);
-        self.transcript.connections.push(ClientConnection {
+        self.transcript.connections.push(WireConnection {
             client: ClientInfo::new(conn + 1, address, port),
             mode: ConnectionMode::default(),
             server_kind: sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel),
@@ -145,7 +145,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
             closed: None,
             unanswered: [].into(),
         });
-        self.size += 2 * size_of::<ClientConnection>();
+        self.size += 2 * size_of::<WireConnection>();
         effects.push((
             self.reconstruction.owner(conn),
             Effect::Dial(ConnSlot(conn), address),

@@ -12,7 +12,7 @@ use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 use crate::bridge::RecordedSession;
 use crate::config::SessionConfig;
 use crate::reconstruct::name;
-use crate::transcript::{ClientConnection, WireExchange};
+use crate::transcript::{WireConnection, WireExchange};
 
 /// The minimum interval between identical lines about a client.
 const REPEAT_INTERVAL: Duration = Duration::secs(1);
@@ -70,7 +70,7 @@ impl ClientCommentary {
     pub(super) fn line(
         &mut self,
         setting: &SessionConfig,
-        connection: &ClientConnection,
+        connection: &WireConnection,
         exchange: &WireExchange,
     ) -> Option<StoryLine> {
         let ((moment, reply), code) = (exchange.answer?, exchange.error_code());

@@ -14,7 +14,7 @@ use super::sockets::Sockets;
 use crate::bridge::{BridgeStatus, Frontend};
 use crate::config::SessionConfig;
 use crate::step::{ClientAction, EndReason, SessionStep};
-use crate::transcript::{ClientConnection, WireExchange};
+use crate::transcript::{WireConnection, WireExchange};
 
 /// The longest interval between checks for a request to stop.
 pub(super) const MAX_SLEEP: Duration = Duration::from_millis(20);
@@ -181,7 +181,7 @@ impl Frontend for LiveFrontend<'_> {
         self.sockets.hang_up(connection, how);
     }
 
-    fn on_reply(&mut self, connection: &ClientConnection, exchange: &WireExchange) {
+    fn on_reply(&mut self, connection: &WireConnection, exchange: &WireExchange) {
         if connection.unanswered.is_empty() {
             self.progress.waiting.remove(&exchange.connection);
         }

@@ -24,7 +24,7 @@ pub(super) struct KeyOperation {
 /// The operations of a session. Their keys and writes are renumbered without gaps, the writes in
 /// order of issue. All other writes are numbered after them.
 #[derive(Debug)]
-pub(crate) struct KeyHistory {
+pub(crate) struct KeyOperations {
     operations: BTreeMap<CallId, KeyOperation>,
     /// The servers' ID of each operation's write.
     stored: Vec<Option<WriteId>>,
@@ -43,15 +43,15 @@ struct SimpleCommand<'a> {
     write: Option<WriteId>,
 }
 
-impl KeyHistory {
-    pub(super) const EMPTY: KeyHistory = KeyHistory {
+impl KeyOperations {
+    pub(super) const EMPTY: KeyOperations = KeyOperations {
         operations: BTreeMap::new(),
         stored: Vec::new(),
         keys: Vec::new(),
         left_out: 0,
     };
 
-    pub(super) fn of(transcript: &Transcript, commands: &[LogicalCommand]) -> KeyHistory {
+    pub(super) fn of(transcript: &Transcript, commands: &[LogicalCommand]) -> KeyOperations {
         let simple = commands.iter().filter_map(|command| {
             let call = command.last().calls[0];
             let exchange = transcript.exchange(call);
@@ -70,9 +70,9 @@ impl KeyHistory {
         let mut simple: Vec<SimpleCommand> = simple.collect();
         let left_out = excluded_keys(transcript, &simple);
         simple.retain(|it| !left_out.contains(&it.key));
-        let mut history = KeyHistory {
+        let mut history = KeyOperations {
             left_out: left_out.len(),
-            ..KeyHistory::EMPTY
+            ..KeyOperations::EMPTY
         };
         let writing = simple
             .iter()

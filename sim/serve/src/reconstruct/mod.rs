@@ -19,7 +19,7 @@ use rebound_sim::scenario::external_clients::{ClientExit, ExternalClient};
 use rebound_sim::valkey::{AddressBook, CallId, CommandKind, Tag, WriteId};
 
 use self::attempts::AttemptOutcome;
-use self::history::KeyHistory;
+use self::history::KeyOperations;
 use self::resends::{LogicalCommand, MAX_RESEND_DELAY, follows};
 use crate::step::EndReason;
 use crate::transcript::{InputMoment, SubscriptionEvent, Transcript};
@@ -28,7 +28,7 @@ use crate::transcript::{InputMoment, SubscriptionEvent, Transcript};
 #[derive(Debug)]
 pub(crate) struct Reconstruction {
     pub guests: Vec<ExternalClient>,
-    pub history: KeyHistory,
+    pub history: KeyOperations,
     /// The client of each connection.
     owners: Vec<ClientId>,
     tags: BTreeMap<CallId, Tag>,
@@ -53,7 +53,7 @@ impl Reconstruction {
     /// The value for the first pass: all connections belong to one client, which has no commands.
     pub(crate) const NONE: Reconstruction = Reconstruction {
         guests: Vec::new(),
-        history: KeyHistory::EMPTY,
+        history: KeyOperations::EMPTY,
         owners: Vec::new(),
         tags: BTreeMap::new(),
         events: Vec::new(),
@@ -88,7 +88,7 @@ impl Reconstruction {
             });
         let mut known = Reconstruction {
             guests: guests.collect(),
-            history: KeyHistory::of(transcript, &commands),
+            history: KeyOperations::of(transcript, &commands),
             owners,
             departures,
             digest: Some(digest),

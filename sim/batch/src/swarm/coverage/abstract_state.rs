@@ -7,7 +7,7 @@ use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Role, ServerEvent};
 
-use super::point::{FailoverPhase, InFlight};
+use super::point::{CoveragePhase, InFlight};
 
 /// The abstract state of one node.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,19 +40,19 @@ pub(crate) struct AbstractState {
     decided: Option<SentinelEvent>,
     /// True while a fault affects a server or a link between servers.
     has_fault: bool,
-    phase: FailoverPhase,
+    phase: CoveragePhase,
 }
 
 impl AbstractState {
     /// Returns whether a failover or an election is in progress.
     pub(crate) fn in_failover(&self) -> bool {
         match self.phase {
-            FailoverPhase::WaitingForSync | FailoverPhase::InProgress | FailoverPhase::Election => {
+            CoveragePhase::WaitingForSync | CoveragePhase::InProgress | CoveragePhase::Election => {
                 true
             }
-            FailoverPhase::Usual
-            | FailoverPhase::TooFewPrimaries
-            | FailoverPhase::TooManyPrimaries => self
+            CoveragePhase::Usual
+            | CoveragePhase::TooFewPrimaries
+            | CoveragePhase::TooManyPrimaries => self
                 .parts
                 .iter()
                 .any(|part| part.candidacy == Candidacy::Waits),
@@ -67,7 +67,7 @@ pub(crate) type SceneSequence = Vec<(AbstractState, Scene)>;
 const MAX_SCENES: usize = 100;
 
 /// The tracker of a run's abstract state.
-pub(super) struct StateTracker<'p> {
+pub(super) struct AbstractStateTracker<'p> {
     plan: &'p Plan,
     parts: Vec<NodeSummary>,
     /// The template for the next scene.
@@ -78,13 +78,13 @@ pub(super) struct StateTracker<'p> {
     active_faults: u32,
     /// The latest firing of each trigger.
     fired: Vec<(Trigger, Time)>,
-    pub(super) phase: FailoverPhase,
+    pub(super) phase: CoveragePhase,
     pub(super) in_flight: InFlight,
     pub(super) route: SceneSequence,
 }
 
-impl<'p> StateTracker<'p> {
-    pub(super) fn new(plan: &'p Plan) -> StateTracker<'p> {
+impl<'p> AbstractStateTracker<'p> {
+    pub(super) fn new(plan: &'p Plan) -> AbstractStateTracker<'p> {
         let parts = plan.nodes.iter().map(|node| match node.replica_of {
             None => NodeSummary::default(),
             Some(_) => NodeSummary {
@@ -93,7 +93,7 @@ impl<'p> StateTracker<'p> {
                 ..NodeSummary::default()
             },
         });
-        let mut servers = StateTracker {
+        let mut servers = AbstractStateTracker {
             plan,
             parts: parts.collect(),
             scene: Scene::opening(plan),
@@ -101,7 +101,7 @@ impl<'p> StateTracker<'p> {
             decided: None,
             active_faults: 0,
             fired: Vec::new(),
-            phase: FailoverPhase::default(),
+            phase: CoveragePhase::default(),
             in_flight: InFlight::default(),
             route: Vec::new(),
         };
@@ -115,8 +115,8 @@ impl<'p> StateTracker<'p> {
 
     /// Applies a node's trace note.
     pub(super) fn node(&mut self, at: Time, id: NodeId, note: &ServerEvent) {
-        let place = usize::from(id.0);
-        let part = &mut self.parts[place];
+        let index = usize::from(id.0);
+        let part = &mut self.parts[index];
         let node_at = |addr| self.plan.addresses.node(addr);
         let mut trigger = None;
         match *note {
@@ -127,7 +127,7 @@ impl<'p> StateTracker<'p> {
                 ..
             } => {
                 let primary = primary.and_then(node_at);
-                let former = std::mem::replace(&mut self.scene.primaries[place], primary);
+                let former = std::mem::replace(&mut self.scene.primaries[index], primary);
                 if part.is_dead || part.role != role {
                     (trigger, self.scene.about) = match role {
                         Role::Primary => (Some(Trigger::Promoted(id)), [former, Some(id)]),
@@ -140,7 +140,7 @@ impl<'p> StateTracker<'p> {
             }
             ServerEvent::Failover { state, target, .. } => {
                 part.failover = state;
-                let target = target.and_then(node_at).or(self.scene.primaries[place]);
+                let target = target.and_then(node_at).or(self.scene.primaries[index]);
                 self.scene.about = [Some(id), target];
                 trigger = Some(Trigger::FailoverState(id, state));
             }
@@ -169,9 +169,9 @@ impl<'p> StateTracker<'p> {
     }
 
     fn set_candidacy(&mut self, node: NodeId, candidacy: Candidacy) {
-        let place = usize::from(node.0);
-        self.parts[place].candidacy = candidacy;
-        self.scene.about = [self.scene.primaries[place], Some(node)];
+        let index = usize::from(node.0);
+        self.parts[index].candidacy = candidacy;
+        self.scene.about = [self.scene.primaries[index], Some(node)];
     }
 
     /// Applies the start or end of a fault at one node or between two.
@@ -196,7 +196,7 @@ impl<'p> StateTracker<'p> {
             FaultKind::Healed => self.active_faults = self.active_faults.saturating_sub(1),
             FaultKind::Reset | FaultKind::Restart | FaultKind::HostUp => return,
         }
-        if self.phase == FailoverPhase::Usual {
+        if self.phase == CoveragePhase::Usual {
             self.scene.about = [Some(to), Some(from)];
         }
         self.changed(at, None);
@@ -286,21 +286,21 @@ impl<'p> StateTracker<'p> {
         }
     }
 
-    fn phase_now(&self) -> FailoverPhase {
+    fn phase_now(&self) -> CoveragePhase {
         let any = |is: fn(&NodeSummary) -> bool| self.parts.iter().any(is);
         if any(|part| part.failover == FailoverState::InProgress) {
-            return FailoverPhase::InProgress;
+            return CoveragePhase::InProgress;
         } else if any(|part| part.failover == FailoverState::WaitForSync) {
-            return FailoverPhase::WaitingForSync;
+            return CoveragePhase::WaitingForSync;
         } else if self.trying != 0 || any(|part| part.candidacy == Candidacy::AsksForVotes) {
-            return FailoverPhase::Election;
+            return CoveragePhase::Election;
         }
         let now = (self.parts.iter()).filter(|part| !part.is_dead && part.role == Role::Primary);
         let at_first = (self.plan.nodes.iter()).filter(|node| node.replica_of.is_none());
         match now.count().cmp(&at_first.count()) {
-            std::cmp::Ordering::Less => FailoverPhase::TooFewPrimaries,
-            std::cmp::Ordering::Equal => FailoverPhase::Usual,
-            std::cmp::Ordering::Greater => FailoverPhase::TooManyPrimaries,
+            std::cmp::Ordering::Less => CoveragePhase::TooFewPrimaries,
+            std::cmp::Ordering::Equal => CoveragePhase::Usual,
+            std::cmp::Ordering::Greater => CoveragePhase::TooManyPrimaries,
         }
     }
 }

@@ -7,7 +7,8 @@ use strum::VariantArray;
 
 use super::CoveragePoint;
 use super::point::{
-    CommandAccess, EventKind, FailoverPhase, GateAction, InFlight, MessageClass, ReceiverRole,
+    CommandAccess, CoverageEvent, CoverageMessage, CoveragePhase, GateAction, InFlight,
+    ReceiverRole,
 };
 
 /// The properties of a scenario that rule out coverage points.
@@ -40,16 +41,16 @@ impl CoverageDomain {
     }
 
     /// Returns the possible phases.
-    pub(crate) fn phases(&self) -> impl Iterator<Item = FailoverPhase> {
-        let can_be = |phase: &&FailoverPhase| match phase {
-            FailoverPhase::Usual | FailoverPhase::TooFewPrimaries => true,
-            FailoverPhase::TooManyPrimaries => self.several_nodes,
-            FailoverPhase::WaitingForSync | FailoverPhase::InProgress => {
+    pub(crate) fn phases(&self) -> impl Iterator<Item = CoveragePhase> {
+        let can_be = |phase: &&CoveragePhase| match phase {
+            CoveragePhase::Usual | CoveragePhase::TooFewPrimaries => true,
+            CoveragePhase::TooManyPrimaries => self.several_nodes,
+            CoveragePhase::WaitingForSync | CoveragePhase::InProgress => {
                 self.several_nodes && !self.cluster
             }
-            FailoverPhase::Election => self.cluster || self.sentinels,
+            CoveragePhase::Election => self.cluster || self.sentinels,
         };
-        FailoverPhase::VARIANTS.iter().filter(can_be).copied()
+        CoveragePhase::VARIANTS.iter().filter(can_be).copied()
     }
 
     /// Returns the possible kinds of message in flight.
@@ -70,37 +71,40 @@ impl CoverageDomain {
             in_flight.map(move |in_flight| (phase, in_flight))
         });
         let moments: Vec<_> = moments.collect();
-        self.event_kinds().flat_map(move |seen| {
+        self.event_kinds().flat_map(move |event_kind| {
             let moments = moments.clone().into_iter();
-            let moments = moments.filter(move |(phase, _)| self.can_be(seen, *phase));
-            moments.map(move |(phase, in_flight)| CoveragePoint::new(seen, phase, in_flight))
+            let moments = moments.filter(move |(phase, _)| self.can_be(event_kind, *phase));
+            moments.map(move |(phase, in_flight)| CoveragePoint::new(event_kind, phase, in_flight))
         })
     }
 
     /// Returns the possible events.
-    pub(crate) fn event_kinds(&self) -> impl Iterator<Item = EventKind> {
-        EventKind::all().filter(|seen| match *seen {
-            EventKind::Decided(_, None, _) => true,
-            EventKind::Decided(role, Some((gate, outcome)), purpose) => {
+    pub(crate) fn event_kinds(&self) -> impl Iterator<Item = CoverageEvent> {
+        CoverageEvent::all().filter(|event_kind| match *event_kind {
+            CoverageEvent::Decided(_, None, _) => true,
+            CoverageEvent::Decided(role, Some((gate, outcome)), purpose) => {
                 let mut behaviours = self.behaviours.iter();
                 behaviours.any(|one| one.gates.contains(&gate))
                     && self.stops(gate, outcome, role, purpose)
             }
-            EventKind::Arrived(receiver, carried) => self.arrives(receiver, carried),
+            CoverageEvent::Arrived(receiver, message_class) => {
+                self.arrives(receiver, message_class)
+            }
             // The trace records a shutdown as a crash.
-            EventKind::Began(kind) => kind != FaultKind::Shutdown,
-            EventKind::Changed => true,
+            CoverageEvent::Began(kind) => kind != FaultKind::Shutdown,
+            CoverageEvent::Changed => true,
         })
     }
 
-    /// Returns whether `seen` can occur in `phase`. Nothing occurs at a primary while there is
+    /// Returns whether `event_kind` can occur in `phase`. Nothing occurs at a primary while there is
     /// none.
-    pub(crate) fn can_be(&self, seen: EventKind, phase: FailoverPhase) -> bool {
+    pub(crate) fn can_be(&self, event_kind: CoverageEvent, phase: CoveragePhase) -> bool {
         let at_primary = matches!(
-            seen,
-            EventKind::Decided(Role::Primary, ..) | EventKind::Arrived(ReceiverRole::Primary, _)
+            event_kind,
+            CoverageEvent::Decided(Role::Primary, ..)
+                | CoverageEvent::Arrived(ReceiverRole::Primary, _)
         );
-        phase != FailoverPhase::TooFewPrimaries || !at_primary || self.primaries > 1
+        phase != CoveragePhase::TooFewPrimaries || !at_primary || self.primaries > 1
     }
 
     /// Returns whether `gate` can have this outcome for such a command on a node in this role.
@@ -130,27 +134,27 @@ impl CoverageDomain {
     }
 
     /// Returns whether such a message can reach such a receiver.
-    fn arrives(&self, receiver: ReceiverRole, carried: MessageClass) -> bool {
+    fn arrives(&self, receiver: ReceiverRole, message_class: CoverageMessage) -> bool {
         let is_node = matches!(receiver, ReceiverRole::Primary | ReceiverRole::Replica);
-        match carried {
-            MessageClass::Command => is_node && self.clients || self.asks_sentinel(receiver),
-            MessageClass::Request => is_node || self.asks_sentinel(receiver),
-            MessageClass::Answer | MessageClass::Error => match receiver {
+        match message_class {
+            CoverageMessage::Command => is_node && self.clients || self.asks_sentinel(receiver),
+            CoverageMessage::Request => is_node || self.asks_sentinel(receiver),
+            CoverageMessage::Answer | CoverageMessage::Error => match receiver {
                 ReceiverRole::Client => self.clients,
                 ReceiverRole::Primary => self.cluster || self.dials_first(),
                 ReceiverRole::Replica => true,
                 ReceiverRole::Sentinel => self.sentinels,
             },
-            MessageClass::Redirect => receiver == ReceiverRole::Client && self.clients,
-            MessageClass::ReplConf | MessageClass::Psync => is_node,
-            MessageClass::HandOver => is_node && self.several_nodes && !self.cluster,
-            MessageClass::SyncReply | MessageClass::Stream | MessageClass::Snapshot => {
+            CoverageMessage::Redirect => receiver == ReceiverRole::Client && self.clients,
+            CoverageMessage::ReplConf | CoverageMessage::Psync => is_node,
+            CoverageMessage::HandOver => is_node && self.several_nodes && !self.cluster,
+            CoverageMessage::SyncReply | CoverageMessage::Stream | CoverageMessage::Snapshot => {
                 receiver == ReceiverRole::Replica && self.several_nodes
             }
-            MessageClass::Gossip
-            | MessageClass::Vote
-            | MessageClass::Failed
-            | MessageClass::Update => is_node && self.cluster,
+            CoverageMessage::Gossip
+            | CoverageMessage::Vote
+            | CoverageMessage::Failed
+            | CoverageMessage::Update => is_node && self.cluster,
         }
     }
 

@@ -13,7 +13,7 @@ pub(crate) use abstract_state::{AbstractState, SceneSequence};
 pub(crate) use domain::CoverageDomain;
 pub(crate) use sink::CoverageSink;
 
-use point::{EventKind, FailoverPhase, InFlight, POINTS};
+use point::{CoverageEvent, CoveragePhase, InFlight, POINTS};
 
 /// The index of a coverage point.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,8 +21,8 @@ pub(crate) struct CoveragePoint(usize);
 
 impl CoveragePoint {
     #[inline]
-    fn new(seen: EventKind, phase: FailoverPhase, in_flight: InFlight) -> CoveragePoint {
-        CoveragePoint(seen.point(phase, in_flight))
+    fn new(event_kind: CoverageEvent, phase: CoveragePhase, in_flight: InFlight) -> CoveragePoint {
+        CoveragePoint(event_kind.point(phase, in_flight))
     }
 }
 

@@ -7,7 +7,7 @@ use strum::{EnumCount, VariantArray};
 /// The failover phase of the whole deployment.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum FailoverPhase {
+pub(crate) enum CoveragePhase {
     /// No failover, and as many primaries as at the start.
     #[default]
     Usual,
@@ -53,7 +53,7 @@ pub(crate) enum ReceiverRole {
 /// A kind of message.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum MessageClass {
+pub(crate) enum CoverageMessage {
     /// An application's command.
     Command,
     /// Any other request.
@@ -95,11 +95,11 @@ pub(crate) enum CommandAccess {
 
 /// A kind of event.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum EventKind {
+pub(crate) enum CoverageEvent {
     /// A node handles a command, which a gate may stop.
     Decided(Role, Option<(Gate, GateAction)>, CommandAccess),
     /// A message arrives.
-    Arrived(ReceiverRole, MessageClass),
+    Arrived(ReceiverRole, CoverageMessage),
     /// A fault begins.
     Began(FaultKind),
     /// The phase or the message in flight changes.
@@ -110,15 +110,15 @@ const ROLES: [Role; 2] = [Role::Primary, Role::Replica];
 /// The number of gate results, including a pass.
 const GATE_RESULTS: usize = 1 + Gate::COUNT * GateAction::COUNT;
 const DECIDED: usize = ROLES.len() * GATE_RESULTS * CommandAccess::COUNT;
-const ARRIVED: usize = ReceiverRole::COUNT * MessageClass::COUNT;
+const ARRIVED: usize = ReceiverRole::COUNT * CoverageMessage::COUNT;
 /// The number of kinds of event.
 const EVENT_KINDS: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
 /// The number of coverage points.
-pub(crate) const POINTS: usize = FailoverPhase::COUNT * InFlight::COUNT * EVENT_KINDS;
+pub(crate) const POINTS: usize = CoveragePhase::COUNT * InFlight::COUNT * EVENT_KINDS;
 
-impl EventKind {
+impl CoverageEvent {
     /// Returns all kinds of event, in the order of their numbers.
-    pub(crate) fn all() -> impl Iterator<Item = EventKind> {
+    pub(crate) fn all() -> impl Iterator<Item = CoverageEvent> {
         let gates = Gate::ALL.into_iter().flat_map(|gate| {
             let outcomes = GateAction::VARIANTS.iter();
             outcomes.map(move |outcome| Some((gate, *outcome)))
@@ -128,41 +128,41 @@ impl EventKind {
             let ends = ends.clone().into_iter();
             ends.flat_map(move |end| {
                 let purposes = CommandAccess::VARIANTS.iter();
-                purposes.map(move |purpose| EventKind::Decided(role, end, *purpose))
+                purposes.map(move |purpose| CoverageEvent::Decided(role, end, *purpose))
             })
         });
         let arrived = ReceiverRole::VARIANTS.iter().flat_map(|receiver| {
-            let carried = MessageClass::VARIANTS.iter();
-            carried.map(|carried| EventKind::Arrived(*receiver, *carried))
+            let message_class = CoverageMessage::VARIANTS.iter();
+            message_class.map(|message_class| CoverageEvent::Arrived(*receiver, *message_class))
         });
         let began = FaultKind::VARIANTS
             .iter()
-            .map(|kind| EventKind::Began(*kind));
+            .map(|kind| CoverageEvent::Began(*kind));
         decided
             .chain(arrived)
             .chain(began)
-            .chain([EventKind::Changed])
+            .chain([CoverageEvent::Changed])
     }
 
     fn number(self) -> usize {
         match self {
-            EventKind::Decided(role, end, purpose) => {
+            CoverageEvent::Decided(role, end, purpose) => {
                 let end = end.map_or(0, |(gate, outcome)| {
                     1 + gate as usize * GateAction::COUNT + outcome as usize
                 });
                 (role as usize * GATE_RESULTS + end) * CommandAccess::COUNT + purpose as usize
             }
-            EventKind::Arrived(receiver, carried) => {
-                DECIDED + receiver as usize * MessageClass::COUNT + carried as usize
+            CoverageEvent::Arrived(receiver, message_class) => {
+                DECIDED + receiver as usize * CoverageMessage::COUNT + message_class as usize
             }
-            EventKind::Began(kind) => DECIDED + ARRIVED + kind as usize,
-            EventKind::Changed => EVENT_KINDS - 1,
+            CoverageEvent::Began(kind) => DECIDED + ARRIVED + kind as usize,
+            CoverageEvent::Changed => EVENT_KINDS - 1,
         }
     }
 
     /// Returns the index of the point for this event, phase and message in flight.
     #[inline]
-    pub(crate) fn point(self, phase: FailoverPhase, in_flight: InFlight) -> usize {
+    pub(crate) fn point(self, phase: CoveragePhase, in_flight: InFlight) -> usize {
         (phase as usize * InFlight::COUNT + in_flight as usize) * EVENT_KINDS + self.number()
     }
 }
@@ -173,13 +173,17 @@ mod tests {
 
     #[test]
     fn every_point_has_a_number_of_its_own() {
-        let all: Vec<EventKind> = EventKind::all().collect();
+        let all: Vec<CoverageEvent> = CoverageEvent::all().collect();
         assert_eq!(all.len(), EVENT_KINDS);
         let mut number = 0;
-        for phase in FailoverPhase::VARIANTS {
+        for phase in CoveragePhase::VARIANTS {
             for in_flight in InFlight::VARIANTS {
-                for seen in &all {
-                    assert_eq!(seen.point(*phase, *in_flight), number, "{seen:?}");
+                for event_kind in &all {
+                    assert_eq!(
+                        event_kind.point(*phase, *in_flight),
+                        number,
+                        "{event_kind:?}"
+                    );
                     number += 1;
                 }
             }

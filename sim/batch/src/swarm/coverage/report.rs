@@ -7,7 +7,7 @@ use rebound_sim::valkey::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::point::{EventKind, FailoverPhase, GateAction, MessageClass, ReceiverRole};
+use super::point::{CoverageEvent, CoverageMessage, CoveragePhase, GateAction, ReceiverRole};
 use super::{Coverage, CoverageDomain, CoveragePoint};
 
 /// The coverage of a fault search.
@@ -41,19 +41,24 @@ impl Coverage {
     pub(crate) fn report(&self, domain: &CoverageDomain, seeds_without_new: u64) -> CoverageReport {
         let in_flight: Vec<_> = domain.in_flight().collect();
         // For each event's description, and each phase in which it is possible: did it occur?
-        let mut rows: BTreeMap<String, BTreeMap<FailoverPhase, bool>> = BTreeMap::new();
-        for seen in domain.event_kinds() {
-            let row = rows.entry(describe_event(seen)).or_default();
-            for phase in domain.phases().filter(|phase| domain.can_be(seen, *phase)) {
-                let visits = |in_flight| self.contains(CoveragePoint::new(seen, phase, in_flight));
+        let mut rows: BTreeMap<String, BTreeMap<CoveragePhase, bool>> = BTreeMap::new();
+        for event_kind in domain.event_kinds() {
+            let row = rows.entry(describe_event(event_kind)).or_default();
+            for phase in domain
+                .phases()
+                .filter(|phase| domain.can_be(event_kind, *phase))
+            {
+                let visits =
+                    |in_flight| self.contains(CoveragePoint::new(event_kind, phase, in_flight));
                 *row.entry(phase).or_default() |= in_flight.iter().copied().any(visits);
             }
         }
-        let never = |what: &dyn Fn(&BTreeMap<FailoverPhase, bool>) -> bool| -> Vec<String> {
+        let never = |what: &dyn Fn(&BTreeMap<CoveragePhase, bool>) -> bool| -> Vec<String> {
             let unseen = rows.iter().filter(|(_, phases)| what(phases));
             unseen.map(|(words, _)| words.clone()).collect()
         };
-        let is_seen = |phases: &BTreeMap<FailoverPhase, bool>| phases.values().any(|seen| *seen);
+        let is_seen =
+            |phases: &BTreeMap<CoveragePhase, bool>| phases.values().any(|event_kind| *event_kind);
         let at_all = Unvisited {
             phase: "at any time".to_owned(),
             what: never(&|phases| !is_seen(phases)),
@@ -74,22 +79,22 @@ impl Coverage {
     }
 }
 
-fn describe_phase(phase: FailoverPhase) -> &'static str {
+fn describe_phase(phase: CoveragePhase) -> &'static str {
     match phase {
-        FailoverPhase::Usual => "outside failovers",
-        FailoverPhase::WaitingForSync => "while waiting-for-sync",
-        FailoverPhase::InProgress => "while failover-in-progress",
-        FailoverPhase::Election => "during an election",
-        FailoverPhase::TooFewPrimaries => "without a primary",
-        FailoverPhase::TooManyPrimaries => "with an extra primary",
+        CoveragePhase::Usual => "outside failovers",
+        CoveragePhase::WaitingForSync => "while waiting-for-sync",
+        CoveragePhase::InProgress => "while failover-in-progress",
+        CoveragePhase::Election => "during an election",
+        CoveragePhase::TooFewPrimaries => "without a primary",
+        CoveragePhase::TooManyPrimaries => "with an extra primary",
     }
 }
 
 /// Describes an event, ignoring the command's access class.
-fn describe_event(seen: EventKind) -> String {
-    match seen {
-        EventKind::Decided(role, None, _) => format!("a command passes at a {}", role.name()),
-        EventKind::Decided(role, Some((gate, outcome)), _) => {
+fn describe_event(event_kind: CoverageEvent) -> String {
+    match event_kind {
+        CoverageEvent::Decided(role, None, _) => format!("a command passes at a {}", role.name()),
+        CoverageEvent::Decided(role, Some((gate, outcome)), _) => {
             let does = match outcome {
                 GateAction::Redirects => "redirects",
                 GateAction::Postpones => "postpones",
@@ -97,37 +102,37 @@ fn describe_event(seen: EventKind) -> String {
             };
             format!("{} {does} at a {}", gate.name(), role.name())
         }
-        EventKind::Arrived(receiver, carried) => {
+        CoverageEvent::Arrived(receiver, message_class) => {
             let at = match receiver {
                 ReceiverRole::Client => "client",
                 ReceiverRole::Primary => Role::Primary.name(),
                 ReceiverRole::Replica => Role::Replica.name(),
                 ReceiverRole::Sentinel => "Sentinel",
             };
-            format!("{} reaches a {at}", describe_message(carried))
+            format!("{} reaches a {at}", describe_message(message_class))
         }
-        EventKind::Began(kind) => describe_fault(kind).to_owned(),
-        EventKind::Changed => "anything".to_owned(),
+        CoverageEvent::Began(kind) => describe_fault(kind).to_owned(),
+        CoverageEvent::Changed => "anything".to_owned(),
     }
 }
 
-fn describe_message(carried: MessageClass) -> &'static str {
-    match carried {
-        MessageClass::Command => "a client's command",
-        MessageClass::Request => "another request",
-        MessageClass::ReplConf => "REPLCONF",
-        MessageClass::Psync => "PSYNC",
-        MessageClass::HandOver => "PSYNC … FAILOVER",
-        MessageClass::Answer => "an answer",
-        MessageClass::Redirect => "a redirect",
-        MessageClass::Error => "an error",
-        MessageClass::SyncReply => "+CONTINUE or +FULLRESYNC",
-        MessageClass::Stream => "the replication stream",
-        MessageClass::Snapshot => "a snapshot",
-        MessageClass::Gossip => "gossip",
-        MessageClass::Vote => "a vote or a request for one",
-        MessageClass::Failed => "FAIL",
-        MessageClass::Update => "UPDATE",
+fn describe_message(message_class: CoverageMessage) -> &'static str {
+    match message_class {
+        CoverageMessage::Command => "a client's command",
+        CoverageMessage::Request => "another request",
+        CoverageMessage::ReplConf => "REPLCONF",
+        CoverageMessage::Psync => "PSYNC",
+        CoverageMessage::HandOver => "PSYNC … FAILOVER",
+        CoverageMessage::Answer => "an answer",
+        CoverageMessage::Redirect => "a redirect",
+        CoverageMessage::Error => "an error",
+        CoverageMessage::SyncReply => "+CONTINUE or +FULLRESYNC",
+        CoverageMessage::Stream => "the replication stream",
+        CoverageMessage::Snapshot => "a snapshot",
+        CoverageMessage::Gossip => "gossip",
+        CoverageMessage::Vote => "a vote or a request for one",
+        CoverageMessage::Failed => "FAIL",
+        CoverageMessage::Update => "UPDATE",
     }
 }
 

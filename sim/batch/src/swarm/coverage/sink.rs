@@ -8,13 +8,15 @@ use rebound_sim::valkey::{
     BusKind, Command, CommandKind, Flags, GateVerdict, Message, Reply, Request, Role, ServerEvent,
 };
 
-use super::abstract_state::StateTracker;
-use super::point::{CommandAccess, EventKind, GateAction, InFlight, MessageClass, ReceiverRole};
+use super::abstract_state::AbstractStateTracker;
+use super::point::{
+    CommandAccess, CoverageEvent, CoverageMessage, GateAction, InFlight, ReceiverRole,
+};
 use super::{Coverage, CoveragePoint, RunCoverage};
 
 pub(crate) struct CoverageSink<'p> {
     plan: &'p Plan,
-    servers: StateTracker<'p>,
+    servers: AbstractStateTracker<'p>,
     in_flight: Vec<(ConnId, InFlight)>,
     points: Coverage,
     /// The time of the latest record. A message counts as in flight from the turn that sends it,
@@ -26,7 +28,7 @@ impl<'p> CoverageSink<'p> {
     pub(crate) fn new(plan: &'p Plan) -> CoverageSink<'p> {
         CoverageSink {
             plan,
-            servers: StateTracker::new(plan),
+            servers: AbstractStateTracker::new(plan),
             in_flight: Vec::new(),
             points: Coverage::default(),
             now: Time::ZERO,
@@ -41,8 +43,8 @@ impl<'p> CoverageSink<'p> {
     }
 
     #[inline]
-    fn visit(&mut self, seen: EventKind) {
-        let point = CoveragePoint::new(seen, self.servers.phase, self.servers.in_flight);
+    fn visit(&mut self, event_kind: CoverageEvent) {
+        let point = CoveragePoint::new(event_kind, self.servers.phase, self.servers.in_flight);
         self.points.insert(point);
     }
 
@@ -51,7 +53,7 @@ impl<'p> CoverageSink<'p> {
         let most = self.in_flight.iter().map(|(_, what)| *what).max();
         self.servers.in_flight = most.unwrap_or_default();
         self.servers.changed(at, trigger);
-        self.visit(EventKind::Changed);
+        self.visit(CoverageEvent::Changed);
     }
 
     fn net(&mut self, at: Time, note: &TcpEvent<Message>) {
@@ -69,11 +71,11 @@ impl<'p> CoverageSink<'p> {
                 };
                 // The message still counts as in flight, because a fault at this instant would hit
                 // it.
-                self.visit(EventKind::Arrived(receiver, classify(message)));
-                let mut ways = self.in_flight.iter();
+                self.visit(CoverageEvent::Arrived(receiver, classify(message)));
+                let mut in_transit = self.in_flight.iter();
                 let is_it =
                     |(way, what): &(_, _)| way == conn && Some(*what) == critical_class(message);
-                if let Some(index) = ways.position(is_it) {
+                if let Some(index) = in_transit.position(is_it) {
                     self.in_flight.remove(index);
                     self.changed(at, None);
                 }
@@ -117,20 +119,20 @@ impl Sink for CoverageSink<'_> {
                     GateVerdict::Postponed(gate) => Some((*gate, GateAction::Postpones)),
                     GateVerdict::Rejected(gate, _) => Some((*gate, GateAction::Rejects)),
                 };
-                return self.visit(EventKind::Decided(belief.role, end, purpose(*command)));
+                return self.visit(CoverageEvent::Decided(belief.role, end, purpose(*command)));
             }
             Event::Node(node, note) => self.servers.node(at, *node, note),
             Event::Sentinel {
                 by, what, about, ..
             } => self.servers.sentinel(at, *by, *what, *about),
             Event::Fault { kind, from, to, .. } => {
-                self.visit(EventKind::Began(*kind));
+                self.visit(CoverageEvent::Began(*kind));
                 if let [Some(from), Some(to)] = [*from, *to].map(|host| self.plan.node_at(host)) {
                     self.servers.fault(at, *kind, [from, to]);
                 }
             }
         }
-        self.visit(EventKind::Changed);
+        self.visit(CoverageEvent::Changed);
     }
 
     fn sent(&mut self, sending: &Sending) {
@@ -156,66 +158,66 @@ fn purpose(command: CommandKind) -> CommandAccess {
 /// Classifies a message that is critical to a failover while it is in flight.
 fn critical_class(message: &Message) -> Option<InFlight> {
     match classify(message) {
-        MessageClass::HandOver => Some(InFlight::HandOver),
-        MessageClass::SyncReply => Some(InFlight::SyncReply),
-        MessageClass::Vote => Some(InFlight::Vote),
-        MessageClass::Snapshot => Some(InFlight::Snapshot),
-        MessageClass::Command
-        | MessageClass::Request
-        | MessageClass::ReplConf
-        | MessageClass::Psync
-        | MessageClass::Answer
-        | MessageClass::Redirect
-        | MessageClass::Error
-        | MessageClass::Stream
-        | MessageClass::Gossip
-        | MessageClass::Failed
-        | MessageClass::Update => None,
+        CoverageMessage::HandOver => Some(InFlight::HandOver),
+        CoverageMessage::SyncReply => Some(InFlight::SyncReply),
+        CoverageMessage::Vote => Some(InFlight::Vote),
+        CoverageMessage::Snapshot => Some(InFlight::Snapshot),
+        CoverageMessage::Command
+        | CoverageMessage::Request
+        | CoverageMessage::ReplConf
+        | CoverageMessage::Psync
+        | CoverageMessage::Answer
+        | CoverageMessage::Redirect
+        | CoverageMessage::Error
+        | CoverageMessage::Stream
+        | CoverageMessage::Gossip
+        | CoverageMessage::Failed
+        | CoverageMessage::Update => None,
     }
 }
 
-fn classify(message: &Message) -> MessageClass {
+fn classify(message: &Message) -> CoverageMessage {
     match message {
         Message::Request(request) => classify_request(request),
         Message::Reply { reply, .. } => classify_reply(reply),
-        Message::Stream(_) | Message::Bytes { .. } => MessageClass::Stream,
-        Message::Snapshot(_) => MessageClass::Snapshot,
+        Message::Stream(_) | Message::Bytes { .. } => CoverageMessage::Stream,
+        Message::Snapshot(_) => CoverageMessage::Snapshot,
         Message::Bus(message) => match message.kind {
-            BusKind::Ping | BusKind::Pong | BusKind::Meet => MessageClass::Gossip,
+            BusKind::Ping | BusKind::Pong | BusKind::Meet => CoverageMessage::Gossip,
             BusKind::FailoverAuthRequest
             | BusKind::FailoverAuthAck
             | BusKind::FailoverAuthNack
-            | BusKind::MfStart => MessageClass::Vote,
-            BusKind::Fail => MessageClass::Failed,
-            BusKind::Update => MessageClass::Update,
+            | BusKind::MfStart => CoverageMessage::Vote,
+            BusKind::Fail => CoverageMessage::Failed,
+            BusKind::Update => CoverageMessage::Update,
         },
     }
 }
 
-fn classify_request(request: &Request) -> MessageClass {
+fn classify_request(request: &Request) -> CoverageMessage {
     if let Command::Psync { failover, .. } = request.command {
         if failover {
-            MessageClass::HandOver
+            CoverageMessage::HandOver
         } else {
-            MessageClass::Psync
+            CoverageMessage::Psync
         }
     } else if request.tag.number().is_some() {
-        MessageClass::Command
+        CoverageMessage::Command
     } else if request.command.kind() == CommandKind::ReplConf {
-        MessageClass::ReplConf
+        CoverageMessage::ReplConf
     } else {
-        MessageClass::Request
+        CoverageMessage::Request
     }
 }
 
-fn classify_reply(reply: &Reply) -> MessageClass {
+fn classify_reply(reply: &Reply) -> CoverageMessage {
     if matches!(reply, Reply::Continue { .. } | Reply::FullResync { .. }) {
-        MessageClass::SyncReply
+        CoverageMessage::SyncReply
     } else if reply.is_redirect() {
-        MessageClass::Redirect
+        CoverageMessage::Redirect
     } else if matches!(reply, Reply::Error(_)) {
-        MessageClass::Error
+        CoverageMessage::Error
     } else {
-        MessageClass::Answer
+        CoverageMessage::Answer
     }
 }

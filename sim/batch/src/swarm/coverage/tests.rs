@@ -11,9 +11,9 @@ use super::*;
 
 #[test]
 fn runs_stay_within_the_domain() {
-    let all = FailoverPhase::VARIANTS.iter().flat_map(|phase| {
+    let all = CoveragePhase::VARIANTS.iter().flat_map(|phase| {
         let in_flight = InFlight::VARIANTS.iter();
-        in_flight.flat_map(move |what| EventKind::all().map(move |seen| (seen, *phase, *what)))
+        in_flight.flat_map(move |what| CoverageEvent::all().map(move |seen| (seen, *phase, *what)))
     });
     let names: BTreeMap<CoveragePoint, _> = all
         .map(|(seen, phase, what)| (CoveragePoint::new(seen, phase, what), (seen, phase, what)))

@@ -6,8 +6,8 @@ use super::process::ProcessTarget;
 use super::{FieldError, Result, check, real, sentinel};
 use crate::scenario::RealPlan;
 use crate::scenario::format::{
-    ActionSpec, FailoverPhase, PathDirection, RandomFault, RandomFaults, RoleName, StepSpec,
-    TriggerSpec,
+    ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaults, RoleName,
+    StepSpec, TriggerSpec,
 };
 use crate::scenario::plan::{
     Action, FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget,
@@ -174,7 +174,7 @@ pub fn faults(written: &RandomFaults, context: &mut Context<'_>) -> Result<Fault
     })
 }
 
-fn fault(path: &str, may: &RandomFault, context: &mut Context<'_>) -> Result<FaultSpec> {
+fn fault(path: &str, may: &RandomFaultSpec, context: &mut Context<'_>) -> Result<FaultSpec> {
     let chance = may.chance_ppm.unwrap_or(1_000_000);
     check::between(format!("{path}.chance_ppm"), chance, 0, 1_000_000)?;
     let (first, last) = may.between;
@@ -432,9 +432,9 @@ fn trigger(path: &str, when: &TriggerSpec, names: &NameTable<'_>) -> Result<Trig
     let mut found = [
         when.failover_state.map(|state| {
             let state = match state {
-                FailoverPhase::NoFailover => FailoverState::NoFailover,
-                FailoverPhase::WaitingForSync => FailoverState::WaitForSync,
-                FailoverPhase::FailoverInProgress => FailoverState::InProgress,
+                FailoverStateName::NoFailover => FailoverState::NoFailover,
+                FailoverStateName::WaitingForSync => FailoverState::WaitForSync,
+                FailoverStateName::FailoverInProgress => FailoverState::InProgress,
             };
             Trigger::FailoverState(node, state)
         }),
