@@ -6,7 +6,7 @@ use clap::Args;
 use rebound_batch::files;
 use rebound_explore::{
     Bounds, CheckVerdict, Counterexample, EarlyStop, ExploreOptions, ExploreReport,
-    RequestedBounds, StopReason, browse,
+    RequestedBounds, SearchLimit, browse,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
@@ -166,9 +166,9 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
 /// Explains why the search stopped, and estimates the cost of going deeper.
 fn describe_stop(arguments: &Arguments, stopped: EarlyStop) -> String {
     let why = match stopped.by {
-        StopReason::States => format!("It reached --states {}.", arguments.states),
-        StopReason::Memory => format!("It reached --memory {}.", arguments.memory),
-        StopReason::Interrupt => "It was interrupted.".to_owned(),
+        SearchLimit::States => format!("It reached --states {}.", arguments.states),
+        SearchLimit::Memory => format!("It reached --memory {}.", arguments.memory),
+        SearchLimit::Interrupt => "It was interrupted.".to_owned(),
     };
     let states = match stopped.estimate {
         None => return why,

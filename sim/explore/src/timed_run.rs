@@ -42,10 +42,9 @@ const LATE_ARRIVAL: Duration = Duration::millis(300);
 /// An interleaving, with the connection events of each step and of the start-up.
 pub(crate) struct Interleaving {
     pub steps: Vec<SearchStep>,
-
     events: Vec<Vec<TransitionEvent>>,
     first: Vec<TransitionEvent>,
-    /// The state before each step.
+    /// The state before each step, and the final state.
     pub before: Vec<SystemState>,
     /// The clients, in the order in which they start.
     begun: Vec<u8>,
@@ -348,7 +347,6 @@ impl<'t> TimedInterleaving<'t> {
             }
         };
         let number = instants.iter().position(|instant| *instant == at)? as u32 + 2;
-
         let name = ChoiceName {
             subject: format!(
                 "{}>{}",
@@ -389,7 +387,6 @@ impl Exploration {
         let (mut state, first) = self.recording(|| self.first());
         let mut path = Interleaving {
             steps: steps.to_vec(),
-
             events: Vec::new(),
             first,
             before: vec![state.clone()],
@@ -400,7 +397,6 @@ impl Exploration {
             if let SearchStep::Begin { client, .. } = *step {
                 path.begun.push(client);
             }
-
             path.events.push(events);
             path.before.push(next.clone());
             state = next;

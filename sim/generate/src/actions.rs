@@ -86,7 +86,6 @@ fn item(
         // A timed item must end before the healing phase.
         let most = times.faults_until - 1;
         lasts = lasts.min(most / 2);
-
         let (mut least, mut latest) = (0, most - lasts);
         if let Some(failover_at) = failover_at.filter(|_| draw.once_in(2)) {
             least = failover_at.saturating_sub(400).min(latest);

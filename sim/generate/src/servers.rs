@@ -121,13 +121,8 @@ fn standalone(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
         _ => Some(0),
     };
     let nodes = (0..count).map(|index| {
-        node(
-            backend,
-            Topology::Standalone,
-            index,
-            above(index, draw),
-            draw,
-        )
+        let replica_of = above(index, draw);
+        node(backend, Topology::Standalone, index, replica_of, draw)
     });
     nodes.collect()
 }

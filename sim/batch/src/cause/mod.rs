@@ -153,7 +153,7 @@ fn run_recorded(
         at: Time::ZERO,
         name: name.clone(),
         answer: *answer,
-        resets: *answer,
+        calm: *answer,
     };
     let decided = given.choices.iter().map(decided).collect();
     Ok((case.run(&mut NoTrace)?, decided))

@@ -4,7 +4,7 @@ use super::hand_over::HandOvers;
 use super::load::LoadTally;
 use super::postponed::Postponed;
 use super::series::SeriesTally;
-use rebound_engine::{Duration, Time};
+use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::check::StaleReadDetector;
 use rebound_sim::client::{ClientEvent, CommandOutcome};

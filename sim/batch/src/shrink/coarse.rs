@@ -188,7 +188,6 @@ pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec
     let mut arrivals = recorded.clone();
     arrivals.choices.retain(|name, _| name.what == "arrival");
     let choices = [Arc::default(), Arc::new(arrivals)];
-
     let each = choices
         .iter()
         .flat_map(|choices| [scenario, &writing].map(|one| Edit::run(one.clone(), choices)));
@@ -290,9 +289,9 @@ impl FindingClient {
         group
     }
 
-    /// Returns variants of [`FindingClient::group`], the simplest first: a client that issues only the
-    /// command at its original time, or that arrives then. Each comes with its number of commands,
-    /// or 0 if that is unchanged.
+    /// Returns variants of [`FindingClient::group`], the simplest first: a client that issues only
+    /// the command at its original time, or that arrives then. Each comes with its number of
+    /// commands, or 0 if that is unchanged.
     fn groups(&self, scenario: &Value) -> Vec<(Value, u32)> {
         let group = self.group(scenario);
         let mut groups = Vec::new();

@@ -62,13 +62,13 @@ pub(super) enum ChoiceSet {
 impl ChoiceSet {
     /// Returns `schedule` without these choices.
     pub fn without(&self, schedule: &Schedule) -> Schedule {
-        let stays = |place: usize, name: &ChoiceName| match self {
+        let stays = |index: usize, name: &ChoiceName| match self {
             ChoiceSet::Kind(what) => name.what != *what,
             ChoiceSet::Subject(subject) => name.subject != *subject,
-            ChoiceSet::Indices(places) => !places.contains(&place),
+            ChoiceSet::Indices(places) => !places.contains(&index),
         };
         let choices = schedule.choices.iter().enumerate();
-        let left = choices.filter(|(place, (name, _))| stays(*place, name));
+        let left = choices.filter(|(index, (name, _))| stays(*index, name));
         left.map(|(_, (name, answer))| (name.clone(), *answer))
             .collect()
     }
@@ -77,16 +77,16 @@ impl ChoiceSet {
 /// The top-level fields that are never edited.
 const FIXED_FIELDS: [&str; 2] = ["name", "behaviour"];
 
-fn is_fixed(place: &JsonPath) -> bool {
-    matches!(&place[..], [PathSegment::Member(field)] if FIXED_FIELDS.contains(&field.as_str()))
-        || matches!(place.last(), Some(PathSegment::Member(field)) if field == "name")
+fn is_fixed(path: &JsonPath) -> bool {
+    matches!(&path[..], [PathSegment::Member(field)] if FIXED_FIELDS.contains(&field.as_str()))
+        || matches!(path.last(), Some(PathSegment::Member(field)) if field == "name")
 }
 
 /// Removes each part of the scenario, containers before their contents.
 pub(super) fn parts(best: &Candidate) -> Vec<Edit> {
     let places = places(&best.scenario).into_iter();
     places
-        .filter(|place| !is_fixed(place))
+        .filter(|path| !is_fixed(path))
         .map(Edit::Without)
         .collect()
 }
@@ -94,18 +94,18 @@ pub(super) fn parts(best: &Candidate) -> Vec<Edit> {
 /// Removes one to three consecutive arguments of each operator command.
 pub(super) fn words(best: &Candidate) -> Vec<Edit> {
     let mut edits = Vec::new();
-    for place in places(&best.scenario) {
-        let in_run = place
+    for path in places(&best.scenario) {
+        let in_run = path
             .iter()
             .any(|step| matches!(step, PathSegment::Member(name) if name == "run"));
-        let Some(Value::String(command)) = at(&best.scenario, &place).filter(|_| in_run) else {
+        let Some(Value::String(command)) = at(&best.scenario, &path).filter(|_| in_run) else {
             continue;
         };
         let words: Vec<&str> = command.split_whitespace().collect();
         for together in [3, 2, 1] {
             for first in 1..words.len().saturating_sub(together - 1) {
                 let left = [&words[..first], &words[first + together..]].concat();
-                edits.push(Edit::With(place.clone(), Value::String(left.join(" "))));
+                edits.push(Edit::With(path.clone(), Value::String(left.join(" "))));
             }
         }
     }
@@ -130,13 +130,13 @@ const COUNTS: [&str; 11] = [
 /// Lowers each count, trying the smallest value first.
 pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
     let mut edits = Vec::new();
-    for place in places(&best.scenario) {
-        let Some(PathSegment::Member(field)) = place.last() else {
+    for path in places(&best.scenario) {
+        let Some(PathSegment::Member(field)) = path.last() else {
             continue;
         };
-        let number = at(&best.scenario, &place).and_then(Value::as_u64);
+        let number = at(&best.scenario, &path).and_then(Value::as_u64);
         if let Some(number) = number.filter(|_| COUNTS.contains(&field.as_str())) {
-            let smaller = fewer(number).map(|fewer| Edit::With(place.clone(), json!(fewer)));
+            let smaller = fewer(number).map(|fewer| Edit::With(path.clone(), json!(fewer)));
             edits.extend(smaller);
         }
     }
@@ -196,16 +196,16 @@ fn fewer(number: u64) -> impl Iterator<Item = u64> {
 /// Makes each time shorter or rounder, and replaces each distribution with a constant.
 pub(super) fn times(best: &Candidate) -> Vec<Edit> {
     let mut edits = joint_time_edits(&best.scenario);
-    for place in places(&best.scenario) {
-        let value = at(&best.scenario, &place);
+    for path in places(&best.scenario) {
+        let value = at(&best.scenario, &path);
         if let Some(Value::String(text)) = value
-            && !is_fixed(&place)
+            && !is_fixed(&path)
             && let Ok(time) = Duration::parse(text)
         {
-            let with_time = |time| Edit::With(place.clone(), json!(time));
+            let with_time = |time| Edit::With(path.clone(), json!(time));
             edits.extend(simpler(time).into_iter().map(with_time));
         } else if let Some(Value::Object(shape)) = value {
-            edits.extend(one_value(shape).map(|value| Edit::With(place, value)));
+            edits.extend(one_value(shape).map(|value| Edit::With(path, value)));
         }
     }
     edits
@@ -271,12 +271,12 @@ type Times = Vec<(JsonPath, Duration)>;
 
 /// Returns the non-zero times in these fields.
 fn times_in(scenario: &Value, fields: &[&str]) -> Times {
-    let in_fields = |place: &JsonPath| matches!(place.last(), Some(PathSegment::Member(field)) if fields.contains(&field.as_str()));
+    let in_fields = |path: &JsonPath| matches!(path.last(), Some(PathSegment::Member(field)) if fields.contains(&field.as_str()));
     let places = places(scenario).into_iter().filter(in_fields);
     places
-        .filter_map(|place| {
-            let time = Duration::parse(at(scenario, &place)?.as_str()?).ok()?;
-            Some((place, time))
+        .filter_map(|path| {
+            let time = Duration::parse(at(scenario, &path)?.as_str()?).ok()?;
+            Some((path, time))
         })
         .filter(|(_, time)| *time > Duration::ZERO)
         .collect()
@@ -291,7 +291,7 @@ fn map_times(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) 
         return None;
     }
     let change =
-        |scenario, (place, time): &(JsonPath, Duration)| with(&scenario, place, json!(new(*time)));
+        |scenario, (path, time): &(JsonPath, Duration)| with(&scenario, path, json!(new(*time)));
     Some(Edit::Scenario(old.iter().fold(scenario.clone(), change)))
 }
 
@@ -317,8 +317,8 @@ fn joint_time_edits(scenario: &Value) -> Vec<Edit> {
             .collect()
     };
     let is_phase =
-        |place: &JsonPath| matches!(&place[0], PathSegment::Member(field) if field == "phases");
-    let happens = instants.iter().filter(|(place, _)| !is_phase(place));
+        |path: &JsonPath| matches!(&path[0], PathSegment::Member(field) if field == "phases");
+    let happens = instants.iter().filter(|(path, _)| !is_phase(path));
     let first = happens.map(|(_, time)| *time).min().unwrap_or_default();
     let mut edits = by(first, &instants);
     let parts = [1_000, 100, 10].into_iter();
@@ -327,8 +327,8 @@ fn joint_time_edits(scenario: &Value) -> Vec<Edit> {
             Duration::nanos(time.as_nanos() / part)
         })
     }));
-    for (place, one) in all.iter().enumerate() {
-        for other in &all[place + 1..] {
+    for (index, one) in all.iter().enumerate() {
+        for other in &all[index + 1..] {
             let pair = vec![one.clone(), other.clone()];
             edits.extend(by(one.1.min(other.1), &pair));
         }

@@ -26,7 +26,7 @@ pub(super) struct InjectedAction {
     pub(super) later: u64,
     /// The action without its duration. For newcomers, their group without name and arrival.
     pub(super) what: Value,
-    /// The duration and the field that holds it, unless the action is instantaneous.
+    /// The duration in nanoseconds, unless the action is instantaneous.
     pub(super) lasts: Option<u64>,
 }
 

@@ -155,7 +155,11 @@ pub(super) fn sentinels(call: &mut CommandCall, survey: &SentinelInfo) -> Handle
     describe_all(call, survey, &survey.sentinels)
 }
 
-fn describe_all(call: &CommandCall, survey: &Survey, entries: &[InstanceInfo]) -> HandlerResult {
+fn describe_all(
+    call: &CommandCall,
+    survey: &SentinelInfo,
+    entries: &[InstanceInfo],
+) -> HandlerResult {
     check_name(call)?;
     let described = entries.iter().map(|entry| describe(call, survey, entry));
     Ok(Frame::array(described))

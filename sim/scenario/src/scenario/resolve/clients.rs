@@ -6,12 +6,12 @@ use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
 use crate::scenario::format::GroupSection;
 use crate::scenario::plan::{ClientGroup, NodePlan};
-use crate::scenario::string_or_object::{NameList, PolicyChoice};
+use crate::scenario::string_or_object::PolicyChoice;
 use rebound_client::{ClientSpec, PRESETS, Pace, Policy, Workload, check_in_cluster};
 use rebound_engine::{Duration, Limits, Time};
 use rebound_server::text::no_such;
+use rebound_server::valkey::AddressBook;
 use rebound_server::valkey::codec::KEYS;
-use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
 const MAX_CLIENTS: u64 = 100_000;
 /// The maximum number of pending commands, and of connections, of all clients together.
@@ -207,7 +207,6 @@ fn check_workload(path: &str, workload: &Workload) -> Result<()> {
         return Err(FieldError::new(at("mix"), message));
     }
     check::between(at("keys"), workload.keys, 1, KEYS.into())?;
-
     let most = u64::from(if workload.mix.mget > 0 {
         workload.keys
     } else {

@@ -72,7 +72,7 @@ pub(crate) fn hostnames(
             bail!(
                 path,
                 "only cluster nodes announce a hostname: expected \"cluster\": {{}} next \
-                           to \"nodes\", or REPLICAOF with the name in the timeline"
+                 to \"nodes\", or REPLICAOF with the name in the timeline"
             );
         }
         let endpoint = names.address_of(names.dns_name(&path, hostname)?);

@@ -31,7 +31,6 @@ use super::live_support::live_obstacles;
 use super::plan::Plan;
 use super::string_or_object::BehaviourName;
 use rebound_engine::{Duration, Fallback, Limits, TieBreak, Time};
-use rebound_server::valkey::Behaviour;
 use serde_json::Value;
 use std::sync::Arc;
 

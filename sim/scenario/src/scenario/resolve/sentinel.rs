@@ -50,7 +50,6 @@ pub fn sentinel(
     if let Some(allowed) = config.reboot_down_after {
         check::positive("sentinel.reboot_down_after", allowed)?;
     }
-
     check::between("sentinel.parallel_syncs", config.parallel_syncs, 1, 1_000)?;
     Ok(SentinelPlan {
         count: count as u8,

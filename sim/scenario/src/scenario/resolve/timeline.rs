@@ -13,7 +13,6 @@ use crate::scenario::plan::{
     Action, FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget,
     StepTiming, TimelineItem, Trigger,
 };
-use crate::scenario::string_or_object::Ends;
 use rebound_engine::{Duration, Limits, Probability, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
