@@ -55,8 +55,8 @@ pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw
     Some(faults)
 }
 
-/// Returns an item with a time or a trigger. If a failover `failover_at`, half of the timed items fall
-/// within the second around it.
+/// Returns an item with a time or a trigger. If a failover starts at `failover_at`, half of the
+/// timed items fall within the second around it.
 fn item(
     servers: &RandomServers,
     times: PhaseTimes,

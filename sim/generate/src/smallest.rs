@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use crate::parts::{places, without};
 
-/// Removes parts of a scenario, large ones first, while it stays valid and `reproduces` returns `true`.
-/// Calls `reproduces` at most `tries` times.
+/// Removes parts of a scenario, large ones first, while it stays valid and `reproduces` returns
+/// `true`. Calls `reproduces` at most `tries` times.
 ///
 /// A removed part takes its default, so each remaining part either matters or is required.
 ///
