@@ -20,7 +20,7 @@ pub(super) fn of(
             let unlinked = |node: NodeId| !run.node(node).linked;
             between_nodes(message, unlinked(from), unlinked(to))
         }
-        _ if matches!(message, Message::Request(request) if is_reconfiguration(request.command)) => {
+        _ if matches!(message, Message::Request(sent) if is_reconfiguration(sent.command)) => {
             (StoryKind::Operator, false)
         }
         _ => (StoryKind::Message, false),
