@@ -45,7 +45,7 @@ impl<T> ListArena<T> {
     ///
     /// # Panics
     /// If 2³² nodes are in use.
-    #[inline(always)]
+    #[inline]
     pub fn insert(&mut self, next: ListIndex, value: impl FnOnce() -> T) -> ListIndex {
         let id = self.free;
         let Some(link) = self.links.get_mut(id.0 as usize) else {
@@ -57,7 +57,7 @@ impl<T> ListArena<T> {
     }
 
     /// Returns whether the next insertion must grow the arena.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn is_full(&self) -> bool {
         self.get(self.free).is_none()
     }
@@ -72,28 +72,28 @@ impl<T> ListArena<T> {
 
     /// Frees a node and returns its successor. Its value stays readable until the next
     /// [`insert`](Self::insert), which overwrites it.
-    #[inline(always)]
+    #[inline]
     pub fn remove(&mut self, id: ListIndex) -> ListIndex {
         let free = std::mem::replace(&mut self.free, id);
         std::mem::replace(&mut self[id].next, free)
     }
 
     /// Returns a node, or `None` for [`ListIndex::END`].
-    #[inline(always)]
+    #[inline]
     pub fn get(&self, id: ListIndex) -> Option<&ListNode<T>> {
         self.links.get(id.0 as usize)
     }
 
     /// Prefetches a node.
     #[doc(hidden)]
-    #[inline(always)]
+    #[inline]
     pub fn prefetch(&self, id: ListIndex) {
         prefetch::element(&self.links, id.0 as usize);
     }
 
     /// Prefetches the node that the next insertion will use.
     #[doc(hidden)]
-    #[inline(always)]
+    #[inline]
     pub fn prefetch_free(&self) {
         self.prefetch(self.free);
     }
@@ -131,14 +131,14 @@ impl<T> ListArena<T> {
 impl<T> Index<ListIndex> for ListArena<T> {
     type Output = ListNode<T>;
 
-    #[inline(always)]
+    #[inline]
     fn index(&self, id: ListIndex) -> &ListNode<T> {
         &self.links[id.0 as usize]
     }
 }
 
 impl<T> IndexMut<ListIndex> for ListArena<T> {
-    #[inline(always)]
+    #[inline]
     fn index_mut(&mut self, id: ListIndex) -> &mut ListNode<T> {
         &mut self.links[id.0 as usize]
     }

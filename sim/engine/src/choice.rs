@@ -25,7 +25,7 @@ pub struct ChoiceTopic {
 }
 
 impl From<&'static str> for ChoiceTopic {
-    #[inline(always)]
+    #[inline]
     fn from(what: &'static str) -> ChoiceTopic {
         ChoiceTopic {
             what,
@@ -37,7 +37,7 @@ impl From<&'static str> for ChoiceTopic {
 
 impl ChoiceTopic {
     /// Counts the draws separately for the part, such as a connection, whose unique ID is `whole`.
-    #[inline(always)]
+    #[inline]
     pub const fn part_of(self, whole: u64) -> ChoiceTopic {
         ChoiceTopic {
             part_of: Some(whole),
@@ -47,7 +47,7 @@ impl ChoiceTopic {
 
     /// Reuses the number of the latest draw about `other`. A segment's losses thus have the same
     /// number as its delay.
-    #[inline(always)]
+    #[inline]
     pub const fn counted_with(self, other: &'static str) -> ChoiceTopic {
         ChoiceTopic {
             counted_with: other,

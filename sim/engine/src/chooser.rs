@@ -251,7 +251,7 @@ impl Chooser {
     }
 
     /// Returns two numbers from one draw, each below its `n` of at most 2³². Both default to zero.
-    #[inline(always)]
+    #[inline]
     pub fn two_below(
         &mut self,
         stream: StreamId,
@@ -300,7 +300,7 @@ impl Chooser {
 
     /// Samples `distribution`. The default is its median. A schedule may give any value up to an
     /// hour.
-    #[inline(always)]
+    #[inline]
     pub fn sample(
         &mut self,
         stream: StreamId,
@@ -314,7 +314,7 @@ impl Chooser {
     }
 
     /// Every choice consumes one draw in every mode, so that replaying one choice shifts no other.
-    #[inline(always)]
+    #[inline]
     fn ask(
         &mut self,
         stream: StreamId,
@@ -327,7 +327,7 @@ impl Chooser {
     }
 
     /// Returns `drawn`, unless a schedule overrides it.
-    #[inline(always)]
+    #[inline]
     fn decide(
         &mut self,
         stream: StreamId,
@@ -344,7 +344,7 @@ impl Chooser {
     }
 
     /// Returns the next uniform `u64` of a stream.
-    #[inline(always)]
+    #[inline]
     fn draw(&mut self, stream: StreamId) -> u64 {
         let index = stream.0 as usize;
         let next = self.next[index];
@@ -357,7 +357,7 @@ impl Chooser {
 
     /// Prefetches the next draw of a stream.
     #[doc(hidden)]
-    #[inline(always)]
+    #[inline]
     pub fn prefetch(&self, stream: StreamId) {
         let index = stream.0 as usize;
         let batch = &self.batches[index];

@@ -24,13 +24,13 @@ pub enum Stage {
 }
 
 /// Prefetches all of `value`.
-#[inline(always)]
+#[inline]
 pub fn whole<T>(value: &T) {
     beginning(value, size_of::<T>());
 }
 
 /// Prefetches the first `bytes` of `value`.
-#[inline(always)]
+#[inline]
 pub fn beginning<T>(value: &T, bytes: usize) {
     let start = std::ptr::from_ref(value).cast::<u8>();
     let ask = |offset| branches::prefetch_read_data::<u8, 1>(start.wrapping_add(offset));
@@ -44,7 +44,7 @@ pub fn beginning<T>(value: &T, bytes: usize) {
 }
 
 /// Prefetches `list[index]`, if it exists.
-#[inline(always)]
+#[inline]
 pub fn element<T>(list: &[T], index: usize) {
     if let Some(value) = list.get(index) {
         whole(value);
@@ -52,7 +52,7 @@ pub fn element<T>(list: &[T], index: usize) {
 }
 
 /// Prefetches the first `most` elements of `list`.
-#[inline(always)]
+#[inline]
 pub fn first<T>(list: &[T], most: usize) {
     list.iter().take(most).for_each(whole);
 }

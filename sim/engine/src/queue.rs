@@ -91,7 +91,7 @@ impl<E: Copy> Default for EventQueue<E> {
     }
 }
 
-#[inline(always)]
+#[inline]
 fn tick(at: Time) -> u64 {
     (at.0 >> TICK_BITS).min(LAST_TICK)
 }
@@ -120,7 +120,7 @@ impl<E: Copy> EventQueue<E> {
         self.push_slow(at, order, event);
     }
 
-    #[inline(always)]
+    #[inline]
     fn push_to_wheel(&mut self, entry: QueueEntry<E>) {
         let id = self.entries.insert(ListIndex::END, || entry);
         self.place(id, entry.at);
@@ -143,7 +143,7 @@ impl<E: Copy> EventQueue<E> {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn place(&mut self, id: ListIndex, at: Time) {
         let Some(bucket) = self.bucket_of(at) else {
             return self.make_due(id);
@@ -153,7 +153,7 @@ impl<E: Copy> EventQueue<E> {
     }
 
     /// Returns the bucket for `at`, or `None` up to the end of the current tick.
-    #[inline(always)]
+    #[inline]
     fn bucket_of(&self, at: Time) -> Option<usize> {
         let by_digit = |tick: u64, digit: u32| {
             let value = (tick >> (digit * DIGIT_BITS)) as usize % (1 << DIGIT_BITS);
@@ -173,7 +173,7 @@ impl<E: Copy> EventQueue<E> {
         Some(by_digit(tick(at), digit) % BUCKETS)
     }
 
-    #[inline(always)]
+    #[inline]
     fn occupy(&mut self, bucket: usize) {
         self.occupied[bucket / 64] |= 1 << (bucket % 64);
         self.occupied_words |= 1 << (bucket / 64);
@@ -186,7 +186,7 @@ impl<E: Copy> EventQueue<E> {
     }
 
     /// Pops the earliest event if it is before `end`.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn pop_before(&mut self, end: Time) -> Option<(Time, E)> {
         if let Some(&QueueEntry { at, event, .. }) = self.ahead.front() {
             return (at < end).then(|| {
@@ -242,7 +242,7 @@ impl<E: Copy> EventQueue<E> {
     }
 
     /// Empties the first occupied bucket, and returns its index and its list.
-    #[inline(always)]
+    #[inline]
     fn empty_first_bucket(&mut self) -> Option<(usize, ListIndex)> {
         let word = self.occupied_words.trailing_zeros() as usize;
         let bits = self.occupied.get_mut(word)?;
@@ -274,7 +274,7 @@ impl<E: Copy> EventQueue<E> {
 
     /// Moves the next events into `ahead`, as long as they are near. Advancing to a distant one
     /// would send everything that is pushed before it through the heap.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn fill_lookahead(&mut self) {
         while self.ahead.len() < AHEAD
             && self.is_next_near()
@@ -292,7 +292,7 @@ impl<E: Copy> EventQueue<E> {
 
     /// Returns whether the next entry differs from the current tick only in the lowest digit, or
     /// lies in the following wider bucket.
-    #[inline(always)]
+    #[inline]
     fn is_next_near(&self) -> bool {
         const WORDS: u32 = (1 << DIGIT_BITS) / 64;
         let replay = ((self.present >> DIGIT_BITS) + 1) as usize % (1 << DIGIT_BITS);
@@ -302,20 +302,20 @@ impl<E: Copy> EventQueue<E> {
     }
 
     /// Returns the event that follows `others` others, if it is in `ahead`.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn lookahead(&self, others: usize) -> Option<E> {
         self.ahead.get(others).map(|entry| entry.event)
     }
 
     /// Guesses an event that is due soon. It skips some, and may return one that has already run.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn guess(&mut self) -> Option<E> {
         let mut cursors = self.cursors.iter_mut();
         cursors.find_map(|cursor| Self::advance(cursor, &self.entries))
     }
 
     /// Returns the event under a cursor, advances the cursor and prefetches its next entry.
-    #[inline(always)]
+    #[inline]
     fn advance(cursor: &mut ListIndex, entries: &ListArena<QueueEntry<E>>) -> Option<E> {
         let link = entries.get(*cursor)?;
         *cursor = link.next;

@@ -30,7 +30,7 @@ enum What {
 }
 
 impl From<NetEvent> for Event {
-    #[inline(always)]
+    #[inline]
     fn from(event: NetEvent) -> Event {
         let (what, conn) = match event {
             NetEvent::Arrives(conn, Side::Acceptor) => (What::Request, conn),
@@ -82,7 +82,7 @@ impl Echo {
         echo
     }
 
-    #[inline(always)]
+    #[inline]
     fn think(&self, event: Event, scheduler: &mut Scheduler<Event>) {
         let stream = self.thoughts[event.1 as usize];
         let pause = scheduler.chooser.sample(stream, "think", &self.think);
@@ -144,7 +144,7 @@ impl World for Echo {
         self.thoughts.len() >= 1_000
     }
 
-    #[inline(always)]
+    #[inline]
     fn prefetch(&self, event: Event, stage: Stage, chooser: &Chooser) {
         let (What::Thought, conn) = (event.0, event.conn()) else {
             return;

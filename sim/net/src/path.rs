@@ -168,7 +168,7 @@ impl Paths {
     }
 
     /// Returns whether any path has had a fault in this run.
-    #[inline(always)]
+    #[inline]
     pub fn has_had_faults(&self) -> bool {
         self.faults.len() > 1
     }

@@ -10,14 +10,14 @@ use rebound_engine::{Chooser, prefetch};
 #[doc(hidden)]
 impl<M> Network<M> {
     /// Prefetches the fields of a connection that every message needs. The connection may be gone.
-    #[inline(always)]
+    #[inline]
     pub fn prefetch(&self, conn: ConnId) {
         let connection = &self.connections[conn.index as usize];
         prefetch::beginning(connection, offset_of!(Connection, handshake));
     }
 
     /// Prefetches the draw for the next segment that `side` sends. It reads the connection.
-    #[inline(always)]
+    #[inline]
     pub fn prefetch_sending(&self, conn: ConnId, side: Side, chooser: &Chooser) {
         let connection = &self.connections[conn.index as usize];
         if let Some(route) = connection.pipes[side.sends().index()].route {
@@ -29,13 +29,13 @@ impl<M> Network<M> {
     }
 
     /// Prefetches the arena node for the next message of any sender.
-    #[inline(always)]
+    #[inline]
     pub fn prefetch_room(&self) {
         self.items.prefetch_free();
     }
 
     /// Prefetches the next arrival at `side`. It reads the connection.
-    #[inline(always)]
+    #[inline]
     pub fn prefetch_arrival(&self, conn: ConnId, side: Side) {
         let pipes = &self.connections[conn.index as usize].pipes;
         if let Some(item) = pipes[side.other().sends().index()].front(&self.items) {

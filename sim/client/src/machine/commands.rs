@@ -74,7 +74,7 @@ impl Client {
     }
 
     /// Issues a command as a member of a batch.
-    #[inline(always)]
+    #[inline]
     pub(super) fn add(
         &mut self,
         spec: &ClientSpec,
@@ -101,7 +101,7 @@ impl Client {
     }
 
     /// Records the latest command in the tables as a member of a batch.
-    #[inline(always)]
+    #[inline]
     pub(super) fn enter(&mut self, batch: u16, member: InFlightCommand) {
         self.command_index.issue(batch, member.number);
         let place = self.store(member);
@@ -110,7 +110,7 @@ impl Client {
         entry.transaction = matches!(member.body, CommandBody::Transaction { .. });
     }
 
-    #[inline(always)]
+    #[inline]
     fn store(&mut self, member: InFlightCommand) -> u32 {
         if let Some(place) = self.free_commands.pop() {
             self.in_flight[place as usize] = member;
@@ -232,7 +232,7 @@ impl Client {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn resume(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16, next: WakeAction) {
         match next {
             WakeAction::Follow(to) => self.follow(spec, ctx, batch, to),

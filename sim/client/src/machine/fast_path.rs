@@ -53,13 +53,13 @@ pub struct FastPathEffects {
 
 impl FastPath {
     /// Returns the earliest timer other than the worker's.
-    #[inline(always)]
+    #[inline]
     fn until(&self) -> Time {
         self.other_timers.min(self.earliest_deadline)
     }
 
     /// Returns the earliest timer.
-    #[inline(always)]
+    #[inline]
     pub(super) fn next_due(&self) -> Time {
         match self.open {
             Some(_) => self.until(),
@@ -67,7 +67,7 @@ impl FastPath {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn command(&self, number: u32, generated: &GeneratedCommand, from: Addr) -> InFlightCommand {
         InFlightCommand::new(number, generated, WORKER, self.issue_at, from)
     }
@@ -79,7 +79,7 @@ impl Client {
     pub const FAST_PATH_BYTES: usize = std::mem::offset_of!(Client, renewed);
 
     /// Returns true if the next input is likely to need more than that prefix.
-    #[inline(always)]
+    #[inline]
     #[doc(hidden)]
     pub fn needs_tables(&self) -> bool {
         (self.fast_path.as_ref()).is_none_or(|fast_path| fast_path.conn.is_none())
@@ -171,7 +171,7 @@ impl Client {
 
     /// Consumes a wake-up for the deadline of a command that has already completed, if the worker
     /// is thinking and no other timer is due. Returns true if it did.
-    #[inline(always)]
+    #[inline]
     fn skip_stale_deadline(&mut self, ctx: &mut Context<'_>) -> bool {
         let Some(fast_path) = self.fast_path.as_mut().filter(|fast_path| {
             fast_path.open.is_none()
@@ -306,7 +306,7 @@ impl Client {
         })
     }
 
-    #[inline(always)]
+    #[inline]
     fn latest_number(&self) -> u32 {
         (self.issued as u32).wrapping_sub(1)
     }

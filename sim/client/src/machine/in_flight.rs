@@ -44,7 +44,7 @@ pub(super) struct InFlightCommand {
 
 impl InFlightCommand {
     /// Creates a command that spent no time in the backlog. `from` is the client's primary.
-    #[inline(always)]
+    #[inline]
     pub(super) fn new(
         number: u32,
         generated: &GeneratedCommand,
@@ -73,7 +73,7 @@ impl InFlightCommand {
     }
 
     /// Returns the `Issued` trace event.
-    #[inline(always)]
+    #[inline]
     pub(super) fn issued_event(&self, spec: &ClientSpec) -> ClientEvent {
         ClientEvent::Issued {
             command: self.number,
@@ -92,7 +92,7 @@ impl InFlightCommand {
     }
 
     /// Returns the `Ended` trace event.
-    #[inline(always)]
+    #[inline]
     pub(super) fn ended_event(&self, now: Time, outcome: CommandOutcome) -> ClientEvent {
         ClientEvent::Ended {
             command: self.number,

@@ -18,7 +18,7 @@ pub enum PrefetchDepth {
 impl Client {
     /// [Prefetches](prefetch) the memory that the general path needs for a command, unless the
     /// client is on the fast path. Each depth reads memory that the previous one fetched.
-    #[inline(always)]
+    #[inline]
     #[doc(hidden)]
     pub fn prefetch(&self, depth: PrefetchDepth) {
         if self.needs_tables() {

@@ -41,7 +41,7 @@ pub(super) struct PendingMove {
     pub leader: u16,
 }
 
-#[inline(always)]
+#[inline]
 pub(super) fn classify_reply(reply: Reply) -> CommandResult {
     match reply {
         Reply::Error(kind) => CommandResult::Failed(kind),
@@ -71,7 +71,7 @@ pub(super) fn classify_reply(reply: Reply) -> CommandResult {
 }
 
 /// Extracts the data from a reply.
-#[inline(always)]
+#[inline]
 pub(super) fn read_result(reply: Reply) -> ReadResult {
     match reply {
         Reply::Nil => ReadResult::Value(Value::Absent),

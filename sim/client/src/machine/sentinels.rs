@@ -107,6 +107,7 @@ impl Client {
     }
 
     /// Returns true if the client must query a Sentinel before it connects to the primary.
+    #[inline]
     pub(super) fn needs_discovery(&self, spec: &ClientSpec) -> bool {
         spec.policy.sentinel.is_some()
             && match self.sentinels.confidence {

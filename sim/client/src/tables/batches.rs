@@ -169,7 +169,7 @@ impl BatchTable {
         &mut self.table[usize::from(batch)]
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn prefetch(&self) {
         prefetch::first(&self.table, 1);
         self.deadlines.0.prefetch();

@@ -27,7 +27,7 @@ impl CommandIndex {
         self.batches.clear();
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn prefetch(&self) {
         rebound_engine::prefetch::first(self.batches.as_slices().0, 1);
     }

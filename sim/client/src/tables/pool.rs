@@ -237,7 +237,7 @@ impl ConnPool {
         &mut self.table[slot as usize]
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn prefetch(&self) {
         prefetch::first(&self.table, 2);
         prefetch::first(self.pool.as_slices().0, 1);

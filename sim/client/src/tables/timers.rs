@@ -35,7 +35,7 @@ impl WorkerTimers {
         self.0.push(Reverse((at, worker)));
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn prefetch(&self) {
         rebound_engine::prefetch::first(self.0.as_slice(), 1);
     }
@@ -85,7 +85,7 @@ impl WakeUps {
     }
 
     /// Removes the wake-ups up to and including `now`.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn expire(&mut self, now: Time) {
         while self.earliest <= now {
             self.earliest = self.second;
@@ -94,7 +94,7 @@ impl WakeUps {
     }
 
     /// Returns true if a wake-up at `wanted` must be requested, and if so records it as pending.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn request(&mut self, wanted: Time) -> bool {
         let sooner = wanted < self.earliest;
         if sooner {

@@ -18,7 +18,7 @@ impl TournamentTree {
         self.0.fill(Self::ABSENT);
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn prefetch(&self) {
         rebound_engine::prefetch::element(&self.0, ROOT);
     }

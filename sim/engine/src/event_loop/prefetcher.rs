@@ -59,7 +59,7 @@ impl<E: Copy> Prefetcher<E> {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn count(&mut self, now: Time) {
         let (began, events) = &mut self.sample;
         *events += 1;
@@ -71,7 +71,7 @@ impl<E: Copy> Prefetcher<E> {
 }
 
 /// Prefetches for the event at each stage. It is unrolled so that each stage is specialized.
-#[inline(always)]
+#[inline]
 fn pass<W: World>(world: &W, event_at: impl Fn(Stage) -> Option<W::Event>, chooser: &Chooser) {
     macro_rules! each {
         ($($stage:ident)*) => {$(

@@ -89,7 +89,7 @@ impl Chains {
     }
 
     /// Extends a chain on a redirect, and closes it when its command ends.
-    #[inline(always)]
+    #[inline]
     pub(super) fn observe(&mut self, now: Time, event: &Event) {
         match *event {
             Event::Client(

@@ -36,7 +36,7 @@ pub(crate) enum EventKind {
 }
 
 impl EventKind {
-    #[inline(always)]
+    #[inline]
     pub(super) fn of(event: &Event) -> EventKind {
         match event {
             Event::Net(note) => EventKind::of_net(note),
@@ -106,7 +106,7 @@ impl EventKinds {
         EventKinds(self.0 | others.0)
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) const fn has(self, kind: EventKind) -> bool {
         self.0 & 1 << kind as u16 != 0
     }

@@ -495,13 +495,13 @@ impl Checks {
     }
 
     /// Returns whether anything subscribes to `kind`.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn wants(&self, kind: EventKind) -> bool {
         self.wanted.has(kind)
     }
 
     /// Returns the open redirect chains of `client`.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn chains_of(&self, client: ClientId) -> &VecDeque<Chain> {
         &self.state.chains.open[client.0 as usize]
     }

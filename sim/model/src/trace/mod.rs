@@ -62,17 +62,17 @@ impl<'a> ActiveSink<'a> {
         ActiveSink { sink, wants }
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn wants_records(&self) -> bool {
         self.wants != TraceLevel::Nothing
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn wants_sendings(&self) -> bool {
         self.wants == TraceLevel::Sendings
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn record(&mut self, at: Time, event: &Event) {
         if self.wants_records() {
             self.pass(at, event);

@@ -95,7 +95,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn client_sends(
         &mut self,
         id: ClientId,

@@ -23,7 +23,7 @@ struct Inbound {
 }
 
 impl ActiveRun<'_> {
-    #[inline(always)]
+    #[inline]
     fn inbound(&self, conn: ConnId, side: Side) -> Inbound {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         Inbound {
@@ -44,7 +44,7 @@ impl ActiveRun<'_> {
     }
 
     /// Passes a network notice to a modelled process.
-    #[inline(always)]
+    #[inline]
     pub(super) fn notice(&mut self, notice: Notice, sched: &mut Scheduler) {
         match notice {
             Notice::Arrivals(conn, side) => self.arrivals(conn, side, sched),
@@ -216,7 +216,7 @@ impl ActiveRun<'_> {
     }
 
     /// Starts a server's turn after the last delivery, so that it reads them all at once.
-    #[inline(always)]
+    #[inline]
     fn all_arrived(&mut self, at: HostOwner, sched: &mut Scheduler) {
         match at {
             HostOwner::Node(id) | HostOwner::Bus(id) => self.node_ready(id, sched),

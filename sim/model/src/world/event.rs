@@ -69,7 +69,7 @@ enum EventTag {
 }
 
 impl From<NetEvent> for PackedEvent {
-    #[inline(always)]
+    #[inline]
     fn from(event: NetEvent) -> PackedEvent {
         let (tag, conn) = match event {
             NetEvent::Arrives(conn, Side::Initiator) => (EventTag::ArrivesAtInitiator, conn),
@@ -86,7 +86,7 @@ impl From<NetEvent> for PackedEvent {
 }
 
 impl From<Event> for PackedEvent {
-    #[inline(always)]
+    #[inline]
     fn from(event: Event) -> PackedEvent {
         let (tag, payload) = match event {
             Event::Net(event) => return event.into(),
@@ -116,7 +116,7 @@ fn process_of(sentinel: SentinelId, process: u16) -> u64 {
 }
 
 impl PackedEvent {
-    #[inline(always)]
+    #[inline]
     pub(super) fn unpack(self) -> Event {
         let small = self.payload as u16;
         let conn = ConnId {

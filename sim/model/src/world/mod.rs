@@ -147,7 +147,7 @@ impl ActiveRun<'_> {
         transmit(net, sink, at, end, &message, sched);
     }
 
-    #[inline(always)]
+    #[inline]
     fn owner_of(&self, host: HostId) -> HostOwner {
         self.state.owner_of(host)
     }
@@ -155,7 +155,7 @@ impl ActiveRun<'_> {
 
 impl WorldState {
     /// Maps a host to its owner. Hosts are numbered as nodes, bus ports, Sentinels, then clients.
-    #[inline(always)]
+    #[inline]
     fn owner_of(&self, host: HostId) -> HostOwner {
         let nodes = self.nodes.len() as u32;
         if host.0 < nodes {
@@ -235,7 +235,7 @@ impl rebound_engine::World for ActiveRun<'_> {
         self.state.clients.len() >= prefetch::MANY_CLIENTS
     }
 
-    #[inline(always)]
+    #[inline]
     fn prefetch(&self, event: PackedEvent, stage: Stage, chooser: &Chooser) {
         self.state.prefetch(event.unpack(), stage, chooser);
     }

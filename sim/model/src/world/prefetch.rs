@@ -19,7 +19,7 @@ pub(super) const MANY_CLIENTS: usize = 1_000;
 pub(super) const EFFECTS_AHEAD: usize = 8;
 
 impl WorldState {
-    #[inline(always)]
+    #[inline]
     pub(super) fn prefetch(&self, event: Event, stage: Stage, chooser: &Chooser) {
         if let Event::ClientWake(client) = event {
             self.prefetch_command(&self.clients[client.0 as usize], stage, chooser);
@@ -30,7 +30,7 @@ impl WorldState {
 
     /// Prefetches for a client's wake-up. It usually sends a command, and the reply may be
     /// scheduled too late to be prefetched itself.
-    #[inline(always)]
+    #[inline]
     fn prefetch_command(&self, port: &ClientPort, stage: Stage, chooser: &Chooser) {
         match stage {
             Stage::First => port.prefetch(),
@@ -57,7 +57,7 @@ impl WorldState {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn prefetch_arrival(&self, conn: ConnId, side: Side, stage: Stage, chooser: &Chooser) {
         let receiver = || {
             let client = self.net.host(conn, side).0.checked_sub(self.servers)?;
@@ -80,7 +80,7 @@ impl WorldState {
 
     /// Prefetches for a client that is off its fast path. Its reply is likely a redirect, after
     /// which it sends on another connection.
-    #[inline(always)]
+    #[inline]
     fn prefetch_redirect(
         &self,
         receiver: Option<(ClientId, &ClientPort)>,
@@ -102,7 +102,7 @@ impl WorldState {
     }
 
     /// Prefetches the redirect chain to which a client's next hop is appended.
-    #[inline(always)]
+    #[inline]
     fn prefetch_chain(&self, client: ClientId, depth: PrefetchDepth) {
         let chains = self.recorder.checks.chains_of(client);
         match depth {
@@ -116,7 +116,7 @@ impl WorldState {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn prefetch_acceptor(&self, conn: ConnId) {
         let (_, host, cookie) = self.net.receiver(conn, Side::Acceptor);
         if let Some(node) = self.nodes.get(host.0 as usize) {
@@ -127,12 +127,12 @@ impl WorldState {
 }
 
 impl ClientPort {
-    #[inline(always)]
+    #[inline]
     fn prefetch(&self) {
         prefetch::beginning(self, offset_of!(ClientPort, client) + Client::ROUTINE_BYTES);
     }
 
-    #[inline(always)]
+    #[inline]
     fn latest_connection(&self) -> Option<ConnId> {
         *self.slots.get(self.latest.0 as usize)?
     }

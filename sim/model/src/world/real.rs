@@ -72,7 +72,7 @@ impl RealServers {
 
 impl ActiveRun<'_> {
     /// Returns whether the nodes and Sentinels are real processes.
-    #[inline(always)]
+    #[inline]
     pub(super) fn is_real(&self) -> bool {
         self.state.real.is_some()
     }

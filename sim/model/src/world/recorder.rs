@@ -52,7 +52,7 @@ impl Recorder {
     /// Emits one `Element` event per value if `note` ends a served `MGET`.
     ///
     /// These events are not hashed, because the hash already covers the reply.
-    #[inline(always)]
+    #[inline]
     pub(super) fn record_elements(
         &mut self,
         sink: &mut ActiveSink<'_>,

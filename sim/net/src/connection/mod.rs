@@ -247,7 +247,7 @@ impl Pipe {
     }
 
     /// Removes and returns the head, which must exist.
-    #[inline(always)]
+    #[inline]
     pub fn pop<'a, M>(&mut self, items: &'a mut PipeItems<M>) -> &'a PipeItem<M> {
         let head = self.first;
         let item = &items[head].value;
@@ -274,7 +274,7 @@ impl Pipe {
 
     /// If exactly one message is due `now`, as scheduled, returns the delivery time of its
     /// successor.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn due_after_single<M>(&self, items: &PipeItems<M>, now: Time) -> Option<Time> {
         let head = items.get(self.first)?;
         let is_due = self.armed_at == now && head.value.deliver_at == now && !self.clogged;

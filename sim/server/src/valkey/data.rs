@@ -271,7 +271,7 @@ impl Dataset {
         before
     }
 
-    #[inline(always)]
+    #[inline]
     fn value_mut(&mut self, key: u32) -> &mut Value {
         if key as usize >= self.values.len() {
             return self.grow_for_key(key);

@@ -34,7 +34,7 @@ macro_rules! append {
 pub(crate) use append;
 
 impl Describe for &str {
-    #[inline(always)]
+    #[inline]
     fn append_to(self, text: &mut TextWriter<'_>) {
         text.buffer.push_str(self);
     }

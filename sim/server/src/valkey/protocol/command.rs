@@ -385,7 +385,7 @@ impl Command {
     }
 
     /// Returns the command's row in the command table.
-    #[inline(always)]
+    #[inline]
     pub const fn kind(self) -> CommandKind {
         self.parts().kind
     }

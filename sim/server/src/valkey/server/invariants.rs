@@ -25,7 +25,7 @@ impl Server {
     }
 
     /// Checks the invariants at the end of a turn that started at `before`.
-    #[inline(always)]
+    #[inline]
     pub(super) fn assert_invariants(&self, before: ReplPosition, now: Time) {
         // A full resync can lower the offset under the same ID, if the snapshot comes from a
         // replica that lags behind this node.

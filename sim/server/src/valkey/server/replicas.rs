@@ -110,7 +110,7 @@ impl Backlog {
     }
 
     /// Drops the oldest entries beyond `size` bytes, but none after the offset `sent`.
-    #[inline(always)]
+    #[inline]
     fn trim(&mut self, size: u64, sent: u64) {
         while self.end - self.start > size
             && let Some(first) = self.entries.front()
@@ -127,7 +127,7 @@ impl Backlog {
     }
 
     /// Returns the entries after `offset`. It searches from the end, which is usually near.
-    #[inline(always)]
+    #[inline]
     fn after(&self, offset: u64) -> impl Iterator<Item = &StreamEntry> {
         let mut first = self.entries.len();
         while first > 0 && self.entries[first - 1].end.bytes() > offset {
@@ -209,7 +209,7 @@ impl Server {
 
     /// Sends each replica its unsent part of the stream. Entries that were queued before a demotion
     /// still drain.
-    #[inline(always)]
+    #[inline]
     pub(super) fn flush_replicas(&mut self, turn: &mut Turn<'_>) {
         let mut least = u64::MAX;
         for replica in &mut self.replicas {

@@ -156,7 +156,7 @@ impl Server {
     }
 
     /// Sends snapshots that have been written.
-    #[inline(always)]
+    #[inline]
     pub(super) fn advance_snapshots(&mut self, turn: &mut Turn<'_>) {
         for replica in &mut self.replicas {
             if let ReplicaState::Saving { until, snapshot } = replica.state

@@ -122,6 +122,7 @@ impl BlockedQueue {
     }
 
     /// Returns the earliest deadline, or [`Time::NEVER`].
+    #[inline]
     pub(super) fn next_deadline(&self) -> Time {
         self.deadlines.first().map_or(Time::NEVER, |(at, _)| *at)
     }

@@ -73,6 +73,7 @@ impl Cluster {
     }
 
     /// Returns the time of the next job step that needs no input.
+    #[inline]
     pub(in crate::valkey::server) fn next_migration_step(&self) -> Time {
         let steps = self.jobs.iter().map(|job| match &job.end {
             JobSide::Export(export) => export.next_step(),
