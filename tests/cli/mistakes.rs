@@ -53,6 +53,7 @@ fn a_mistake_is_answered_with_what_was_expected() {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn mistakes_get_one_message_each() {
     let lab = Lab::new();
     lab.write("broken.json", "{");

@@ -235,6 +235,7 @@ fn names_in_a_report_cannot_become_markup_or_lead_elsewhere() {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn bad_input_is_named() {
     let lab = Lab::new();
     let (_, sweep) = lab.json(&["sweep", CLEAN, "--seeds", "0..2"]);

@@ -45,7 +45,7 @@ impl<T> ListArena<T> {
     ///
     /// # Panics
     /// If 2³² nodes are in use.
-    #[inline]
+    #[inline(always)]
     pub fn insert(&mut self, next: ListIndex, value: impl FnOnce() -> T) -> ListIndex {
         let id = self.free;
         let Some(link) = self.links.get_mut(id.0 as usize) else {

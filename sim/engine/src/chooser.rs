@@ -251,7 +251,7 @@ impl Chooser {
     }
 
     /// Returns two numbers from one draw, each below its `n` of at most 2³². Both default to zero.
-    #[inline]
+    #[inline(always)]
     pub fn two_below(
         &mut self,
         stream: StreamId,
@@ -300,7 +300,7 @@ impl Chooser {
 
     /// Samples `distribution`. The default is its median. A schedule may give any value up to an
     /// hour.
-    #[inline]
+    #[inline(always)]
     pub fn sample(
         &mut self,
         stream: StreamId,
@@ -314,7 +314,7 @@ impl Chooser {
     }
 
     /// Every choice consumes one draw in every mode, so that replaying one choice shifts no other.
-    #[inline]
+    #[inline(always)]
     fn ask(
         &mut self,
         stream: StreamId,
@@ -327,7 +327,7 @@ impl Chooser {
     }
 
     /// Returns `drawn`, unless a schedule overrides it.
-    #[inline]
+    #[inline(always)]
     fn decide(
         &mut self,
         stream: StreamId,
@@ -344,7 +344,7 @@ impl Chooser {
     }
 
     /// Returns the next uniform `u64` of a stream.
-    #[inline]
+    #[inline(always)]
     fn draw(&mut self, stream: StreamId) -> u64 {
         let index = stream.0 as usize;
         let next = self.next[index];

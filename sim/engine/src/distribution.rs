@@ -127,7 +127,7 @@ impl Distribution {
     }
 
     /// Returns the duration at quantile `raw` / 2⁶⁴. A uniform `raw` gives a sample.
-    #[inline]
+    #[inline(always)]
     pub fn sample(&self, raw: u64) -> Duration {
         match self {
             Distribution::Constant(span) => *span,

@@ -61,7 +61,7 @@ fn first_key(spec: &ClientSpec, client: ClientId, class: u32) -> u32 {
         .wrapping_mul(spec.key_space)
 }
 
-#[inline]
+#[inline(always)]
 pub(super) fn generate(
     spec: &ClientSpec,
     client: ClientId,
@@ -157,7 +157,7 @@ impl From<Command> for CommandBody {
 
 impl CommandBody {
     /// Returns the command's kind as the trace reports it.
-    #[inline]
+    #[inline(always)]
     fn kind(self) -> CommandKind {
         match self {
             CommandBody::Single(command) => command.kind(),

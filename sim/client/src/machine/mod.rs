@@ -389,7 +389,7 @@ impl Client {
     }
 
     /// Runs all timers that are due, and returns the next deadline.
-    #[inline]
+    #[inline(always)]
     fn run_due(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) -> Time {
         let mut next = self.next_due();
         // Two things have no timer: a subscription may have ended, and the backlog may have room.

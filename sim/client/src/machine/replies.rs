@@ -41,7 +41,7 @@ pub(super) struct PendingMove {
     pub leader: u16,
 }
 
-#[inline]
+#[inline(always)]
 pub(super) fn classify_reply(reply: Reply) -> CommandResult {
     match reply {
         Reply::Error(kind) => CommandResult::Failed(kind),

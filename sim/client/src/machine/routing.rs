@@ -33,7 +33,7 @@ pub(super) struct RoutingKey {
 impl Client {
     /// Returns the address to which [`dispatch`](Self::dispatch) would send a new command, or
     /// `None` if the command would wait for a slot map.
-    #[inline]
+    #[inline(always)]
     pub(super) fn first_destination(
         &self,
         spec: &ClientSpec,

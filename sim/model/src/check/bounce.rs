@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::chains::{Chain, Hop};
+use super::chains::{Chain, TrackedHop};
 use super::event_kind::{EventKind, EventKinds};
 use super::redirects::Redirects;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
@@ -83,8 +83,8 @@ impl Bounce {
     }
 
     /// Converts a chain for the report. Hops that differ only in time share one `Redirection`.
-    fn describe(&self, hops: &[Hop]) -> Vec<ChainHop> {
-        let mut different: Vec<(&Hop, Arc<Redirection>)> = Vec::new();
+    fn describe(&self, hops: &[TrackedHop]) -> Vec<ChainHop> {
+        let mut different: Vec<(&TrackedHop, Arc<Redirection>)> = Vec::new();
         let described = hops.iter().map(|hop| {
             let alike = different
                 .iter()
@@ -101,7 +101,7 @@ impl Bounce {
         described.collect()
     }
 
-    fn redirection(&self, hop: &Hop) -> Redirection {
+    fn redirection(&self, hop: &TrackedHop) -> Redirection {
         Redirection {
             node: self.plan.node_name(hop.from).to_owned(),
             to: self.plan.addresses.text(hop.to),

@@ -10,7 +10,7 @@ use rebound_server::valkey::{Addr, CommandKind, NodeId, RedirectKind, Replicatio
 
 /// One redirect that a command received.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Hop {
+pub(crate) struct TrackedHop {
     pub(super) at: Time,
     pub(super) from: NodeId,
     pub(super) to: Addr,
@@ -19,10 +19,10 @@ pub(crate) struct Hop {
     pub(super) belief: ReplicationStatus,
 }
 
-impl Hop {
+impl TrackedHop {
     /// Returns whether two hops differ only in time.
-    pub(super) fn same_except_time(&self, other: &Hop) -> bool {
-        let what = |hop: &Hop| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
+    pub(super) fn same_except_time(&self, other: &TrackedHop) -> bool {
+        let what = |hop: &TrackedHop| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
         what(self) == what(other)
     }
 }
@@ -32,7 +32,7 @@ impl Hop {
 pub(crate) struct Chain {
     pub(super) command: u32,
     pub(super) kind: CommandKind,
-    pub(crate) hops: Vec<Hop>,
+    pub(crate) hops: Vec<TrackedHop>,
 }
 
 impl Chain {
@@ -56,7 +56,7 @@ pub(super) struct Chains {
     /// The chain of the command that ended last, or `None` if that command was not redirected.
     ended: Option<Chain>,
     /// Allocations of finished chains, for reuse.
-    spare: Vec<Vec<Hop>>,
+    spare: Vec<Vec<TrackedHop>>,
     /// Indexed by client: `true` if one of its commands exceeded `max_hops`.
     flagged: Vec<bool>,
 }
@@ -85,11 +85,11 @@ impl Chains {
 
     /// Returns the bytes that the open chains use.
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<Hop>(self.redirects)
+        memory::of_list::<TrackedHop>(self.redirects)
     }
 
     /// Extends a chain on a redirect, and closes it when its command ends.
-    #[inline]
+    #[inline(always)]
     pub(super) fn observe(&mut self, now: Time, event: &Event) {
         match *event {
             Event::Client(
@@ -105,7 +105,7 @@ impl Chains {
                     ..
                 },
             ) => {
-                let hop = Hop {
+                let hop = TrackedHop {
                     at: now,
                     from,
                     to,
@@ -138,7 +138,7 @@ impl Chains {
     }
 
     #[inline(never)]
-    fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: Hop) {
+    fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: TrackedHop) {
         self.redirects += 1;
         let chains = &mut self.open[client.0 as usize];
         match position(chains, command) {

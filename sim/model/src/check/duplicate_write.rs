@@ -63,7 +63,7 @@ impl Check for DuplicateWrite {
         self.count = 0;
     }
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Node(
             by,

@@ -47,7 +47,7 @@ impl Check for LostWrite {
         self.acknowledged.clear();
     }
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Client(
             client,

@@ -1,6 +1,6 @@
 //! Diagnosis of a redirect chain, from its hops and from the roles and slot owners at the time.
 
-use super::chains::Hop;
+use super::chains::TrackedHop;
 use super::prose::join_with_and;
 use super::role_log::{RoleLogEntry, RoleTransition};
 use super::{Cause, CheckState};
@@ -14,7 +14,7 @@ use rebound_server::valkey::{
 pub(super) struct Redirects<'a> {
     pub(super) plan: &'a Plan,
     pub(super) state: &'a CheckState,
-    pub(super) hops: &'a [Hop],
+    pub(super) hops: &'a [TrackedHop],
     /// The time at which the command was issued, or `None` if it is unfinished.
     pub(super) issued: Option<Time>,
 }
@@ -30,7 +30,7 @@ pub(super) struct SlotOwner {
 /// The reason why a command kept being redirected.
 pub(super) enum Diagnosis<'a> {
     /// This redirect named a DNS name that resolved to the redirecting node.
-    OwnName(&'a Hop),
+    OwnName(&'a TrackedHop),
     /// The first node had demoted itself, and the second had not promoted itself yet.
     HandOver(NodeId, NodeId),
     /// The two nodes were replicas of each other.
@@ -46,7 +46,7 @@ pub(super) enum Diagnosis<'a> {
     /// The scenario moves slots by `CLUSTER SETSLOT`, possibly this one.
     SetSlot(HashSlot),
     /// This redirect named a node that no longer owned the slot.
-    LateNews(HashSlot, &'a Hop, SlotOwner),
+    LateNews(HashSlot, &'a TrackedHop, SlotOwner),
     /// Every redirect was correct when it was sent. Holds the slot's latest new owner, if any.
     SlotMoved(HashSlot, Option<SlotOwner>),
 }
@@ -180,12 +180,12 @@ impl<'a> Redirects<'a> {
         self.plan.node_name(node)
     }
 
-    fn target(&self, hop: &Hop) -> Option<NodeId> {
+    fn target(&self, hop: &TrackedHop) -> Option<NodeId> {
         self.plan.addresses.node(hop.to)
     }
 
     /// Finds a redirect to a name that led the client back to the same node.
-    fn redirect_to_own_name(&self) -> Option<&'a Hop> {
+    fn redirect_to_own_name(&self) -> Option<&'a TrackedHop> {
         let mut pairs = self.hops.windows(2);
         let pair = pairs.find(|pair| {
             pair[0].from == pair[1].from && self.plan.dns_name_at(pair[0].to).is_some()
@@ -194,20 +194,20 @@ impl<'a> Redirects<'a> {
     }
 
     /// Returns the consecutive hops in which two nodes redirected to each other.
-    fn back_and_forth(&self) -> impl Iterator<Item = (&'a Hop, &'a Hop)> {
+    fn back_and_forth(&self) -> impl Iterator<Item = (&'a TrackedHop, &'a TrackedHop)> {
         let pairs = self.hops.windows(2).map(|pair| (&pair[0], &pair[1]));
         pairs.filter(|(one, other)| {
             self.target(one) == Some(other.from) && self.target(other) == Some(one.from)
         })
     }
 
-    fn diagnose_pair(&self, one: &Hop, other: &Hop) -> Option<Diagnosis<'a>> {
-        let in_progress = |hop: &&Hop| hop.belief.failover == FailoverState::InProgress;
+    fn diagnose_pair(&self, one: &TrackedHop, other: &TrackedHop) -> Option<Diagnosis<'a>> {
+        let in_progress = |hop: &&TrackedHop| hop.belief.failover == FailoverState::InProgress;
         if let Some(old) = [one, other].into_iter().find(in_progress) {
             let new = if old.from == one.from { other } else { one };
             return Some(Diagnosis::HandOver(old.from, new.from));
         }
-        let is_replica = |hop: &Hop| hop.belief.role == Role::Replica;
+        let is_replica = |hop: &TrackedHop| hop.belief.role == Role::Replica;
         // If the first node was promoted in between, the second one redirected correctly.
         let is_promoted = self.state.role_log.was_primary_before(one.from, other.at);
         (is_replica(one) && is_replica(other) && !is_promoted)
@@ -227,8 +227,12 @@ impl<'a> Redirects<'a> {
         }
     }
 
-    fn in_cluster(&self, slot: HashSlot, back: Option<(&Hop, &Hop)>) -> Diagnosis<'a> {
-        let asks = |hop: &&Hop| matches!(hop.via, RedirectKind::Ask(_));
+    fn in_cluster(
+        &self,
+        slot: HashSlot,
+        back: Option<(&TrackedHop, &TrackedHop)>,
+    ) -> Diagnosis<'a> {
+        let asks = |hop: &&TrackedHop| matches!(hop.via, RedirectKind::Ask(_));
         if let Some(hop) = self.hops.iter().find(asks) {
             return Diagnosis::SlotMigration(slot, hop.from);
         }

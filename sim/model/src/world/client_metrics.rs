@@ -193,7 +193,7 @@ impl ClientMetrics {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn issued(
         &mut self,
         now: Time,
@@ -216,7 +216,7 @@ impl ClientMetrics {
 
     /// The fast path for a command that was served without a redirect. Counts it and returns `true`
     /// if it neither starts nor ends an outage.
-    #[inline]
+    #[inline(always)]
     fn served_promptly(&mut self, client: ClientId, kind: CommandKind, took: Duration) -> bool {
         let summary = self.summaries[client.0 as usize];
         let group = usize::from(summary.group);

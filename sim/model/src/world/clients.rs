@@ -95,7 +95,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn client_sends(
         &mut self,
         id: ClientId,

@@ -23,7 +23,7 @@ struct Inbound {
 }
 
 impl ActiveRun<'_> {
-    #[inline]
+    #[inline(always)]
     fn inbound(&self, conn: ConnId, side: Side) -> Inbound {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         Inbound {
@@ -44,7 +44,7 @@ impl ActiveRun<'_> {
     }
 
     /// Passes a network notice to a modelled process.
-    #[inline]
+    #[inline(always)]
     pub(super) fn notice(&mut self, notice: Notice, sched: &mut Scheduler) {
         match notice {
             Notice::Arrivals(conn, side) => self.arrivals(conn, side, sched),

@@ -92,7 +92,7 @@ impl NodeProcess {
     }
 
     /// Queues a message for the server's next turn. Returns its kind if a trigger can wait for it.
-    #[inline]
+    #[inline(always)]
     pub(super) fn receive(
         &mut self,
         side: Side,
@@ -243,7 +243,7 @@ impl ActiveRun<'_> {
     }
 
     /// Runs a turn for newly queued input, or schedules one if the server is busy.
-    #[inline]
+    #[inline(always)]
     pub(super) fn node_ready(&mut self, id: NodeId, sched: &mut Scheduler) {
         let now = sched.now();
         let node = self.node(id);
@@ -358,7 +358,7 @@ impl ActiveRun<'_> {
     /// Applies the effects from index `before` on, and pops them. Messages leave at `at`.
     ///
     /// The effects below `before` belong to the enclosing turn whose trigger led to this one.
-    #[inline]
+    #[inline(always)]
     fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, sched: &mut Scheduler) {
         // Iterate by index: `apply_effect` may re-enter `run_turn`, which pushes onto the same
         // vector and can reallocate it. The nested turn pops its effects before it returns.

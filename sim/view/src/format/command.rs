@@ -27,7 +27,7 @@ impl Describe for Command {
                 CommandToken::Channel(channel) => append!(text, " channel:", channel),
                 CommandToken::Address(addr) => append!(text, gap, host_and_port(names, addr)),
                 CommandToken::Node(node) => append!(text, gap, names.node(node)),
-                _ => {}
+                CommandToken::Value(_) | CommandToken::Filler(_) | _ => {}
             }
         });
         if printed.is_err() {

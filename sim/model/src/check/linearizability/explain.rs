@@ -19,7 +19,7 @@ pub(super) fn describe<'a>(
     all: &[Operation],
     origin: impl Fn(usize) -> &'a OperationOrigin,
 ) -> (usize, String) {
-    let plain: Vec<single::Operation> = all.iter().map(Operation::to_history).collect();
+    let plain: Vec<single::Operation> = all.iter().copied().map(Operation::to_history).collect();
     let last = single::first_violation(&plain);
     let state = single::prefix_until(&plain, all[last].returned);
     let before = state.len() - 1;

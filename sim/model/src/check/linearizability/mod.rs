@@ -69,7 +69,7 @@ impl Linearizability {
             .iter()
             .map(|position| self.operations.all[*position as usize])
             .collect();
-        let plain: Vec<_> = all.iter().map(Operation::to_history).collect();
+        let plain: Vec<_> = all.iter().copied().map(Operation::to_history).collect();
         let history: Vec<_> = prepare(&plain).into_iter().map(|(_, one)| one).collect();
         let key = &self.plan.names().key(all[0].key);
         match is_linearizable(&history) {

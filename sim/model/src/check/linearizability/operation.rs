@@ -42,7 +42,7 @@ pub(super) struct Operation {
 
 impl Operation {
     /// Converts the operation for the search in `rebound-history`.
-    pub(super) fn to_history(&self) -> single::Operation {
+    pub(super) fn to_history(self) -> single::Operation {
         let action = match self.action {
             Action::Read(Value::Absent) => single::Action::Read(single::Value::Absent),
             Action::Read(Value::Text(write)) => single::Action::Read(single::Value::Text(write.0)),

@@ -385,7 +385,7 @@ impl Command {
     }
 
     /// Returns the command's row in the command table.
-    #[inline]
+    #[inline(always)]
     pub const fn kind(self) -> CommandKind {
         self.parts().kind
     }

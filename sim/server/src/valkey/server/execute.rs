@@ -124,6 +124,7 @@ impl Server {
     }
 
     /// `call`: executes a command that does not block.
+    #[expect(clippy::too_many_lines, reason = "one arm for each command")]
     pub(super) fn call(&mut self, slot: ConnSlot, command: Command, turn: &mut Turn<'_>) -> Reply {
         match command {
             Command::Get(key) => self.get(key, turn),

@@ -206,7 +206,7 @@ impl Server {
     }
 
     /// Queues an input for the next turn.
-    #[inline]
+    #[inline(always)]
     pub fn deliver(&mut self, input: Input) {
         self.inbox.push(input);
     }
@@ -262,7 +262,7 @@ impl Server {
     }
 
     /// Returns the time of the next timer, at which the server needs a turn even without input.
-    #[inline]
+    #[inline(always)]
     pub fn next_wake(&self) -> Time {
         if let Some(loading) = self.loading {
             return loading.until;
@@ -312,7 +312,7 @@ impl Server {
         self.finish_turn(before, turn)
     }
 
-    #[inline]
+    #[inline(always)]
     fn finish_turn(&mut self, before: invariants::ReplPosition, turn: &mut Turn<'_>) -> Duration {
         self.time_events(turn);
         self.before_sleep(turn);
@@ -354,7 +354,7 @@ impl Server {
 
     /// Runs the due timers: `serverCron`, and the end of a save or load, which in Valkey the child
     /// process or the loading loop reports.
-    #[inline]
+    #[inline(always)]
     fn time_events(&mut self, turn: &mut Turn<'_>) {
         match self.loading {
             Some(loading) if loading.until > turn.now => return,
@@ -371,7 +371,7 @@ impl Server {
 
     /// The modelled steps of `beforeSleep` (8.0.1, server.c:1595): `clusterBeforeSleep`,
     /// `blockedBeforeSleep`, GETACK, `updateFailoverStatus`, output, closing.
-    #[inline]
+    #[inline(always)]
     fn before_sleep(&mut self, turn: &mut Turn<'_>) {
         if self.loading.is_none() {
             self.work_before_sleep(turn);

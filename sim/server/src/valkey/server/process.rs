@@ -22,7 +22,7 @@ enum GateDecision {
 
 impl Server {
     /// Processes a request, or queues it behind the connection's blocked command.
-    #[inline]
+    #[inline(always)]
     pub(super) fn read_request(&mut self, slot: ConnSlot, request: Request, turn: &mut Turn<'_>) {
         let client = &mut self.clients[slot.0 as usize];
         if client.closing || !client.is_open() {
@@ -119,7 +119,7 @@ impl Server {
     /// This is the hot path, and the mask is usually empty, in which case the gates' order is
     /// irrelevant. Evaluating each gate by name is much faster than walking the behaviour's list.
     /// `verdict` evaluates the few set bits again, which spares this path from storing decisions.
-    #[inline]
+    #[inline(always)]
     fn active_gates(
         &self,
         slot: ConnSlot,
@@ -356,7 +356,6 @@ impl Server {
 
     /// `resetClient`: ASKING lasts for the next command, or for a whole transaction.
     #[cold]
-    #[inline]
     pub(super) fn reset_asking(&mut self, slot: ConnSlot, kind: CommandKind, verdict: GateVerdict) {
         let postponed = matches!(verdict, GateVerdict::Postponed(_));
         let client = &mut self.clients[slot.0 as usize];
