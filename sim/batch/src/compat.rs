@@ -46,9 +46,7 @@ pub mod mutate {
 }
 
 pub mod panics {
-    pub use crate::panics::{
-        catch_panic as guard, catch_with_context as guard_described, install_hook as note_panics,
-    };
+    pub use crate::panics::{catch_panic as guard, install_hook as note_panics};
 }
 
 pub mod pool {

@@ -1,7 +1,6 @@
 //! Former names of public items.
 
-use crate::{Client, ClientSpec, ConnSlot};
-use rebound_server::valkey::NodeId;
+use crate::{Client, ClientSpec};
 
 pub mod root {
     pub use crate::ApplicationAction as Application;
@@ -11,7 +10,6 @@ pub mod root {
     pub use crate::ParameterOrigin as Origin;
     pub use crate::PendingCommand as Pending;
     pub use crate::PipelineRetry as Batch;
-    pub use crate::PrefetchDepth as Depth;
     pub use crate::PresetParameter as Parameter;
     pub use crate::QueryConnection as AskOver;
     pub use crate::ReadResult as Saw;
@@ -32,19 +30,5 @@ impl Client {
     #[deprecated(note = "renamed to `canonicalize`")]
     pub fn forget_the_past(&mut self, spec: &ClientSpec) {
         self.canonicalize(spec);
-    }
-
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `set_resolved_node`")]
-    pub fn leads_to(&mut self, slot: ConnSlot, node: NodeId) {
-        self.set_resolved_node(slot, node);
-    }
-}
-
-impl ClientSpec {
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `with_key_space`")]
-    pub fn sharing_keys(self, key_space: u32) -> ClientSpec {
-        self.with_key_space(key_space)
     }
 }

@@ -43,7 +43,7 @@
 //! | [`real`] | this one | The interface for running real server processes instead of the model |
 //! | [`valkey`], [`sentinel`], [`text`] | `rebound-server` | The server and Sentinel state machines |
 //! | [`client`] | `rebound-client` | The client state machine and its library policies |
-//! | [`scenario`], [`results`], [`guests`] | `rebound-scenario` | Scenario files, reports, and the interface for real clients |
+//! | [`scenario`], [`results`] | `rebound-scenario` | Scenario files, reports, and the interface for real clients |
 //!
 //! Virtual time and randomness come from `rebound-engine`, and TCP from `rebound-net`.
 
@@ -54,6 +54,8 @@ pub mod trace;
 pub mod world;
 
 pub use rebound_client as client;
-pub use rebound_scenario::{guests, results, scenario};
+#[doc(hidden)]
+pub use rebound_scenario::guests;
+pub use rebound_scenario::{results, scenario};
 pub use rebound_server::{sentinel, text, valkey};
 pub use world::Runner;

@@ -30,9 +30,8 @@ pub mod results {
         EarlyUnblockConfig as EarlyUnblock, ErrorSurfacedConfig as ErrorSurfaced,
         FigureContrast as FigureApart, FindingSignature as Same, FlaggedVsClean as Apart,
         HeatTally as Heat, HopsSummary as SweptHops, LinearizabilityConfig as Linearizability,
-        LostMessageConfig as LostMessage, NoPrimaryConfig as NoPrimary,
-        OrphanedReplicaConfig as OrphanedReplica, RankedSeed as Ranked, SeedTrace as SeedMark,
-        StaleReadConfig as StaleRead, StaleRedirectConfig as StaleRedirect,
+        LostMessageConfig as LostMessage, NoPrimaryConfig as NoPrimary, RankedSeed as Ranked,
+        SeedTrace as SeedMark, StaleReadConfig as StaleRead, StaleRedirectConfig as StaleRedirect,
         StuckClientConfig as StuckClient, SweepIdentity as SweepOf,
         ThunderingHerdConfig as ThunderingHerd, TwoPrimariesConfig as TwoPrimaries,
         WriteCounts as Writes, describe_outcome as found_words,
@@ -56,12 +55,6 @@ impl Plan {
         recording: Arc<dyn RecordedClients>,
     ) -> Plan {
         self.with_external_clients(origin, clients, recording)
-    }
-
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `dns_name_at`")]
-    pub fn led_at(&self, addr: Addr) -> Option<usize> {
-        self.dns_name_at(addr)
     }
 
     #[doc(hidden)]

@@ -1,14 +1,13 @@
 //! Former names of public items, kept for API compatibility.
 
-use crate::sentinel::{
-    ConnSlot, Hello, HelloId, HelloLog, InstanceId, Sentinel, SentinelEvent, SentinelInfo,
-};
+use rebound_engine::Time;
+
+use crate::sentinel::{ConnSlot, Hello, HelloId, HelloLog, InstanceId, SentinelEvent};
 use crate::valkey::{
     Behaviour, BehaviourRule, Belief, CannotFailOver, Config, Defect, ElectionReset, ElementLog,
     Elements, InfoFields, InfoFieldsId, InfoFieldsLog, MigrationFailure, NodeId, Remedy,
     RemedyAxis, ReplId, Server, Topologies, TopologyId, TopologyRange, Value, VoteRefusal,
 };
-use rebound_engine::Time;
 
 pub mod valkey {
     pub use crate::valkey::{
@@ -128,14 +127,6 @@ impl ReplId {
     #[deprecated(note = "renamed to `new`")]
     pub fn made(node: NodeId, number: u32) -> ReplId {
         ReplId::new(node, number)
-    }
-}
-
-impl Sentinel {
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `report`")]
-    pub fn survey(&self, now: Time) -> SentinelInfo<'_> {
-        self.report(now)
     }
 }
 

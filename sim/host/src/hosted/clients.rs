@@ -254,8 +254,8 @@ impl Deployment {
         request: Request,
         context: &mut Context<'_>,
     ) -> Option<Vec<u8>> {
-        if let Some(guests) = &mut context.guests {
-            return Some(guests.request_bytes(request));
+        if let Some(external) = &mut context.external {
+            return Some(external.request_bytes(request));
         }
         let connection = self.clients.get_mut(&socket)?;
         let process = self.servers[owner(socket)].process.as_mut()?;
@@ -288,7 +288,7 @@ impl Deployment {
         let Some(mut connection) = self.clients.remove(&socket) else {
             return Ok(());
         };
-        if context.guests.is_some() {
+        if context.external.is_some() {
             self.relay(socket, &connection, bytes, replies, context);
         } else {
             connection.decoder.push(bytes);
@@ -354,8 +354,8 @@ impl Deployment {
             InstanceId::Sentinel(_) => None,
         };
         let server = RealServer::new(node, &read_error);
-        let relayed = (context.guests.as_mut())
-            .map(|guests| guests.server_wrote(connection.slot, bytes, &server));
+        let relayed = (context.external.as_mut())
+            .map(|external| external.server_wrote(connection.slot, bytes, &server));
         for (request, reply) in relayed.into_iter().flatten() {
             replies.count += 1;
             replies

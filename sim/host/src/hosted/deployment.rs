@@ -295,9 +295,9 @@ impl Servers for Deployment {
         self.breakpoint = self.binaries.take_breakpoint();
         // Real clients may compute deadlines from their own clock.
         let date = context
-            .guests
+            .external
             .as_ref()
-            .and_then(|guests| guests.wall_clock());
+            .and_then(|external| external.wall_clock());
         self.epoch = date.map_or(EPOCH, |date| date.max(EPOCH))
             + context
                 .chooser

@@ -145,7 +145,7 @@ pub struct Context<'a> {
     /// The tables of `CLUSTER SLOTS` replies.
     pub topologies: &'a mut Topologies,
     /// The real clients, if they take the place of the scenario's.
-    pub guests: Option<&'a mut dyn ExternalClients>,
+    pub external: Option<&'a mut dyn ExternalClients>,
     /// The effects to carry out, in order.
     pub effects: &'a mut Vec<Effect>,
 }

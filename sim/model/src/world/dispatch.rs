@@ -72,7 +72,7 @@ impl ActiveRun<'_> {
             None => {
                 let now = sched.now();
                 // `acceptCommonHandler` (8.0.1, networking.c); simulated clients ignore it.
-                if self.guests.is_some() && matches!(self.owner_of(peer), HostOwner::Client(_)) {
+                if self.external.is_some() && matches!(self.owner_of(peer), HostOwner::Client(_)) {
                     let (tag, reply) = (Tag::PUSHED, Reply::Error(ErrorKind::MaxClients));
                     let message = Message::Reply { tag, reply };
                     self.transmit(now, (conn, Side::Acceptor), message, sched);

@@ -9,15 +9,15 @@ use rebound_server::valkey::{Addr, Message, Module};
 
 /// The external clients of a run, with their connections.
 pub(super) struct ExternalClientPort<'a> {
-    pub(super) guests: &'a mut dyn ExternalClients,
+    pub(super) external: &'a mut dyn ExternalClients,
     /// Indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
 }
 
 impl<'a> ExternalClientPort<'a> {
-    pub(super) fn new(guests: &'a mut dyn ExternalClients) -> ExternalClientPort<'a> {
+    pub(super) fn new(external: &'a mut dyn ExternalClients) -> ExternalClientPort<'a> {
         ExternalClientPort {
-            guests,
+            external,
             slots: Vec::new(),
         }
     }
@@ -25,7 +25,7 @@ impl<'a> ExternalClientPort<'a> {
     /// Returns the module through which servers execute these clients' commands.
     #[inline]
     pub(super) fn module(&mut self) -> &mut dyn Module {
-        self.guests
+        self.external
     }
 }
 
@@ -34,13 +34,13 @@ impl ActiveRun<'_> {
     /// Then applies their effects.
     #[cold]
     pub(super) fn external_turn(&mut self, input: Option<Input>, sched: &mut Scheduler) {
-        let Some(mut port) = self.guests.take() else {
+        let Some(mut port) = self.external.take() else {
             return;
         };
         let (now, mut effects) = (sched.now(), Effects::new());
         match input {
-            Some(input) => port.guests.handle(now, input, &mut effects),
-            None => port.guests.step(now, &mut effects),
+            Some(input) => port.external.handle(now, input, &mut effects),
+            None => port.external.step(now, &mut effects),
         }
         let mut done = 0;
         while let Some(&(client, effect)) = effects.get(done) {
@@ -51,7 +51,7 @@ impl ActiveRun<'_> {
                     port.slots.push(conn);
                     if conn.is_none() {
                         let refused = Input::ConnectFailed(slot, ConnectFailure::Refused);
-                        port.guests.handle(now, refused, &mut effects);
+                        port.external.handle(now, refused, &mut effects);
                     }
                 }
                 Effect::Send(slot, request) => {
@@ -69,7 +69,7 @@ impl ActiveRun<'_> {
                 Effect::WakeAt(_) => unreachable!("guests have a clock of their own"),
             }
         }
-        self.guests = Some(port);
+        self.external = Some(port);
     }
 
     /// Opens a connection. All external clients share one machine, and so the first client's paths.

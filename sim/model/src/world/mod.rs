@@ -96,7 +96,7 @@ pub(crate) struct WorldState {
 pub(crate) struct ActiveRun<'a> {
     state: &'a mut WorldState,
     sink: ActiveSink<'a>,
-    guests: Option<ExternalClientPort<'a>>,
+    external: Option<ExternalClientPort<'a>>,
 }
 
 /// [`ActiveRun::transmit`] with split borrows, for a message that is stored in the world's state.
@@ -225,9 +225,9 @@ impl rebound_engine::World for ActiveRun<'_> {
     }
 
     fn settled(&self) -> bool {
-        match &self.guests {
+        match &self.external {
             None => self.state.recorder.counters.open_commands() == 0,
-            Some(port) => port.guests.are_gone(),
+            Some(port) => port.external.are_gone(),
         }
     }
 
@@ -241,12 +241,12 @@ impl rebound_engine::World for ActiveRun<'_> {
     }
 
     fn is_open(&self) -> bool {
-        (self.guests.as_ref()).is_some_and(|port| !port.guests.are_gone())
+        (self.external.as_ref()).is_some_and(|port| !port.external.are_gone())
     }
 
     fn next_input(&mut self, now: Time, until: Time) -> Option<Time> {
-        let port = self.guests.as_mut()?;
-        (port.guests).next_step(now, until, self.state.net.listening())
+        let port = self.external.as_mut()?;
+        (port.external).next_step(now, until, self.state.net.listening())
     }
 
     fn take_input(&mut self, sched: &mut Scheduler) {

@@ -317,7 +317,7 @@ impl ActiveRun<'_> {
             &mut state.node_effects,
         );
         turn.pops_until = state.plan.limits.load_until;
-        turn.module = self.guests.as_mut().map(ExternalClientPort::module);
+        turn.module = self.external.as_mut().map(ExternalClientPort::module);
         act(&mut node.server, &mut turn)
     }
 

@@ -113,10 +113,10 @@ impl ActiveRun<'_> {
             chooser: &mut sched.chooser,
             elements: &mut state.payloads.elements,
             topologies: &mut state.payloads.topologies,
-            guests: self
-                .guests
+            external: self
+                .external
                 .as_mut()
-                .map(|port| &mut *port.guests as &mut dyn ExternalClients),
+                .map(|port| &mut *port.external as &mut dyn ExternalClients),
             effects: &mut effects,
         };
         match call(real.servers(), &mut context) {

@@ -133,22 +133,22 @@ impl Runner {
     pub fn run_with_external(
         &mut self,
         seed: u64,
-        guests: &mut dyn ExternalClients,
+        external: &mut dyn ExternalClients,
         sink: &mut dyn Sink,
     ) {
         self.sched.reset(seed);
         if let Some(choices) = &self.plan.choices {
             self.sched.chooser.follow(choices, self.plan.unnamed);
         }
-        self.simulate(seed, Some(ExternalClientPort::new(guests)), sink);
+        self.simulate(seed, Some(ExternalClientPort::new(external)), sink);
     }
 
     fn run_and_report(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
         let plan = Arc::clone(&self.plan);
-        let mut guests = plan.visit.as_ref().map(|visit| visit.guests());
-        let port = guests
+        let mut external = plan.visit.as_ref().map(|visit| visit.guests());
+        let port = external
             .as_mut()
-            .map(|guests| ExternalClientPort::new(guests.as_mut()));
+            .map(|external| ExternalClientPort::new(external.as_mut()));
         let stop = self.simulate(seed, port, sink);
         self.end(stop);
         self.report(seed, stop)
@@ -157,7 +157,7 @@ impl Runner {
     fn simulate<'a>(
         &'a mut self,
         seed: u64,
-        guests: Option<ExternalClientPort<'a>>,
+        external: Option<ExternalClientPort<'a>>,
         sink: &'a mut dyn Sink,
     ) -> StopReason {
         self.state.reset();
@@ -166,7 +166,7 @@ impl Runner {
         let mut run = ActiveRun {
             state: &mut self.state,
             sink: ActiveSink::new(sink),
-            guests,
+            external,
         };
         if run.is_real() {
             run.begin_real(seed, &mut self.sched);
@@ -231,8 +231,11 @@ impl Runner {
             .map(|port| u64::from(port.client.open_commands()))
             .sum();
         let counted = self.state.recorder.counters.open_commands();
-        let guests = self.plan.visit.iter().flat_map(|visit| visit.departures());
-        let open = open + guests.map(|left| left.unfinished.len() as u64).sum::<u64>();
+        let external = self.plan.visit.iter().flat_map(|visit| visit.departures());
+        let open = open
+            + external
+                .map(|left| left.unfinished.len() as u64)
+                .sum::<u64>();
         assert_eq!(open, counted, "commands are issued once and end once");
         self.state.net.assert_invariants();
     }

@@ -193,10 +193,10 @@ impl ActiveRun<'_> {
             hellos: &mut state.hellos,
             effects: &mut state.sentinel_effects,
         };
-        if let (Input::Request(peer, request), Some(outside)) = (input, &mut self.guests)
+        if let (Input::Request(peer, request), Some(outside)) = (input, &mut self.external)
             && let Some(call) = request.command.call()
         {
-            let subscriber = (outside.guests).call_sentinel(call, &port.sentinel.report(now));
+            let subscriber = (outside.external).call_sentinel(call, &port.sentinel.report(now));
             port.sentinel.set_subscriber(peer, subscriber);
             let answer = Effect::Answer(peer, request.tag, Reply::Module(call));
             context.effects.push(answer);
