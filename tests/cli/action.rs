@@ -1,5 +1,5 @@
-//! The action for GitHub's workflows and the workflow to copy: that they name what exists, and
-//! that the action's script does what it says, whatever it is handed.
+//! The GitHub action and the example workflow: they refer only to things that exist, and the
+//! action's script handles any input.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::program::{CANARY, CLEAN, Lab};
 
-/// How the workflow to copy calls the action.
+/// The `uses` value by which the example workflow calls the action.
 const CALL: &str = "./.rebound";
 
 fn yaml(file: &str) -> Value {
@@ -35,7 +35,7 @@ fn text<'v>(value: &'v Value, name: &str) -> &'v str {
     value[name].as_str().unwrap_or_default()
 }
 
-/// What follows each `start` in a text, as far as it is a name.
+/// Returns the identifier that follows each occurrence of `start` in `text`.
 fn names(text: &str, start: &str) -> BTreeSet<String> {
     let name = |rest: &str| {
         let end = rest.find(|c: char| !(c.is_ascii_alphanumeric() || c == '-' || c == '_'));
@@ -44,7 +44,7 @@ fn names(text: &str, start: &str) -> BTreeSet<String> {
     text.split(start).skip(1).map(name).collect()
 }
 
-/// The step of the action with this id.
+/// Returns the action's step with this id.
 fn step<'v>(action: &'v Value, id: &str) -> &'v Value {
     let steps = list(&action["runs"], "steps");
     let step = steps.iter().find(|step| step["id"] == id);
@@ -111,7 +111,7 @@ fn every_option_of_the_action_exists() {
 }
 
 #[test]
-fn the_workflow_to_copy_hands_over_what_the_action_declares() {
+fn the_example_workflow_passes_only_declared_inputs() {
     let action = yaml("action.yml");
     let workflow = yaml("docs/examples/rebound.yml");
     let steps = list(&workflow["jobs"]["rebound"], "steps");
@@ -133,8 +133,8 @@ fn the_workflow_to_copy_hands_over_what_the_action_declares() {
     assert!(used.is_subset(&ids), "{used:?}");
 }
 
-/// Runs the action's scripts in the lab, as GitHub's runner would with a built program; the exit
-/// code of the last and what it printed.
+/// Runs the action's scripts as GitHub's runner would, with a prebuilt binary. Returns the exit
+/// code and output of the last one.
 fn act(lab: &Lab, inputs: &[(&str, &str)]) -> (i32, String) {
     let action = yaml("action.yml");
     match script(lab, step(&action, "inputs"), &action, inputs) {
@@ -210,9 +210,9 @@ fn the_action_checks_and_sweeps() {
     assert_eq!(lab.read("step.md"), summary);
 }
 
-/// The workflow's calls do what they are there for, with fewer seeds.
+/// Runs the workflow's calls with fewer seeds.
 #[test]
-fn the_calls_of_the_workflow_to_copy_work() {
+fn the_calls_of_the_example_workflow_work() {
     let lab = Lab::new();
     let workflow = yaml("docs/examples/rebound.yml");
     for step in list(&workflow["jobs"]["rebound"], "steps") {
@@ -243,7 +243,7 @@ fn the_calls_of_the_workflow_to_copy_work() {
     }
 }
 
-/// What is missing is named before anything is built.
+/// A missing input is reported before anything is built.
 #[test]
 fn the_action_names_what_is_missing() {
     let lab = Lab::new();
@@ -276,9 +276,9 @@ fn the_action_names_what_is_missing() {
     }
 }
 
-/// Values that a shell would act on, or that look like options, stay values.
+/// Values that contain shell syntax or look like options are passed literally.
 #[test]
-fn the_action_takes_values_for_what_they_are() {
+fn the_action_passes_values_literally() {
     let lab = Lab::new();
     for value in [
         "$(touch pwned)",

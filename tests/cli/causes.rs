@@ -1,4 +1,4 @@
-//! From a seed to a cause: `shrink`, `cause`, and what takes their results.
+//! `rebound shrink`, `rebound cause`, and the commands that read their results.
 
 use serde_json::Value;
 
@@ -6,7 +6,7 @@ use crate::commands::assert_valid;
 use crate::inputs::assert_refused;
 use crate::program::{CLEAN, Lab, SLOW};
 
-/// A run of the issue that shows it by chance: one of a few hundred seeds.
+/// A run that has the bounce by chance, as one in a few hundred seeds does.
 const RARE: [&str; 4] = ["--seed", "25", "--behaviour", "8.0.0-rc1"];
 
 #[test]
@@ -45,7 +45,7 @@ fn every_command_takes_a_shrunk_run() {
 }
 
 #[test]
-fn a_cause_is_told_and_marked() {
+fn a_cause_is_reported_and_marked() {
     let lab = Lab::new();
     let (code, cause) = lab.json(&[&["cause", CLEAN][..], &RARE].concat());
     assert_eq!(code, 0);
@@ -83,7 +83,7 @@ fn a_cause_is_told_and_marked() {
 }
 
 #[test]
-fn there_must_be_something_to_explain() {
+fn a_run_without_a_finding_cannot_be_explained() {
     let lab = Lab::new();
     lab.run(&["run", SLOW, "--record", "slow.json"]);
     lab.write(
@@ -115,7 +115,7 @@ fn there_must_be_something_to_explain() {
 }
 
 #[test]
-fn a_schedule_of_another_version_says_what_does_not_fit() {
+fn a_schedule_of_another_version_reports_its_mismatches() {
     let lab = Lab::new();
     lab.run(&["run", SLOW, "--record", "slow.json"]);
     let mut recorded: Value = serde_json::from_str(&lab.read("slow.json")).expect("JSON");

@@ -1,4 +1,4 @@
-//! Each command does what it says, and prints what its schema says.
+//! The basic behaviour of each command, and the conformance of its output to its schema.
 
 use rebound_sim::client::PRESETS;
 use rebound_sim::valkey::{BEHAVIOURS, Remedy};
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 
-/// What holds a value against `rebound schema SUBJECT`.
+/// Returns a validator for `rebound schema SUBJECT`.
 pub fn validator(lab: &Lab, subject: &str) -> jsonschema::Validator {
     let ended = lab.run(&["schema", subject]);
     assert_eq!(ended.code, 0);
@@ -14,7 +14,7 @@ pub fn validator(lab: &Lab, subject: &str) -> jsonschema::Validator {
     jsonschema::validator_for(&schema).expect("a valid schema")
 }
 
-/// Asserts that `value` is as `rebound schema SUBJECT` says.
+/// Asserts that `value` conforms to `rebound schema SUBJECT`.
 pub fn assert_valid(lab: &Lab, subject: &str, value: &Value) {
     let errors: Vec<_> = validator(lab, subject)
         .iter_errors(value)
@@ -84,7 +84,7 @@ fn a_clean_run_is_clean() {
 }
 
 #[test]
-fn a_flagged_run_shows_the_chain_and_how_to_see_it_again() {
+fn a_flagged_run_shows_the_chain_and_the_replay_command() {
     let lab = Lab::new();
     let (code, report) = lab.json(&["run", SLOW, "--seed", "3"]);
     assert_valid(&lab, "run", &report);
@@ -132,7 +132,7 @@ fn a_flagged_run_shows_the_chain_and_how_to_see_it_again() {
 }
 
 #[test]
-fn the_story_of_a_bounce_is_short_and_whole() {
+fn the_story_of_a_bounce_is_short_and_complete() {
     let lab = Lab::new();
     let story = lab.run(&["replay", SLOW, "--seed", "3"]);
     assert_eq!((story.code, story.stderr.as_str()), (1, ""));
@@ -164,7 +164,7 @@ fn the_story_of_a_bounce_is_short_and_whole() {
 }
 
 #[test]
-fn what_is_printed_changes_no_run() {
+fn output_options_do_not_change_a_run() {
     let lab = Lab::new();
     let (_, plain) = lab.json(&["run", CANARY]);
     let (_, verified) = lab.json(&["run", CANARY, "--verify", "--quiet", "--color", "always"]);
@@ -172,7 +172,7 @@ fn what_is_printed_changes_no_run() {
     let hash = plain["trace_hash"].as_str().expect("a hash");
     let text = lab.run(&["run", CANARY, "--color", "always"]);
     assert!(text.stdout.contains(hash));
-    // A replay compares what it tells with a run that tells nothing, and would end with 5.
+    // A replay compares its traced run with an untraced one, and exits with 5 if they differ.
     for more in [
         &["--all"][..],
         &["--quiet"],
@@ -189,7 +189,7 @@ fn what_is_printed_changes_no_run() {
 }
 
 #[test]
-fn colours_come_only_when_wanted() {
+fn colours_appear_only_when_enabled() {
     let lab = Lab::new();
     assert!(!lab.run(&["run", CLEAN]).stdout.contains('\x1b'));
     let always = lab.run(&["run", CLEAN, "--color", "always"]);
@@ -262,7 +262,7 @@ fn replay_prints_one_object_a_line() {
     assert!(commands.iter().all(|line| line["who"] == "app/3"));
 }
 
-/// However a combination is written, it is printed in one way, and does what that says.
+/// Every spelling of a combination prints the same canonical name and behaves the same.
 #[test]
 fn a_combination_has_one_name() {
     let lab = Lab::new();
@@ -307,7 +307,7 @@ fn behaviours_are_those_of_the_model() {
     assert_valid(&lab, "behaviours", &list);
     let table = lab.run(&["behaviours"]).stdout;
     assert!(table.lines().all(|line| line.chars().count() <= 100));
-    // The table has as many parts as it needs, each with the names of its own on top.
+    // The table is split into as many parts as needed, each with its own header.
     let (table, clusters) = table.split_once("\nIn cluster mode").expect("two tables");
     let heading: Vec<_> = table
         .lines()
@@ -355,7 +355,7 @@ fn behaviours_are_those_of_the_model() {
         assert_eq!(rules["election delay"], delay, "{name}");
     }
     assert!(clusters.contains("\nelection delay "), "{clusters}");
-    // The rules in which the versions differ, as they were read.
+    // The rules in which the versions differ, according to Valkey's source.
     let rule = |name: &str, field: &str| {
         let index = names
             .iter()
@@ -397,7 +397,7 @@ fn behaviours_are_those_of_the_model() {
 }
 
 #[test]
-fn policies_say_where_each_parameter_was_read() {
+fn policies_cite_the_source_of_each_parameter() {
     let lab = Lab::new();
     let (code, list) = lab.json(&["policies"]);
     assert_eq!(code, 0);
@@ -435,7 +435,7 @@ fn policies_say_where_each_parameter_was_read() {
 }
 
 #[test]
-fn every_schema_is_one() {
+fn every_schema_is_valid() {
     let lab = Lab::new();
     for subject in [
         "scenario",
@@ -463,7 +463,7 @@ fn every_schema_is_one() {
 }
 
 #[test]
-fn the_scenarios_are_as_their_schema_says() {
+fn the_scenarios_match_their_schema() {
     let lab = Lab::new();
     for scenario in [CLEAN, SLOW, CANARY] {
         let value = serde_json::from_str(&lab.read(scenario)).expect("JSON");

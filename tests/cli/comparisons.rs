@@ -1,4 +1,4 @@
-//! `rebound compare`, through the real program.
+//! End-to-end tests of `rebound compare`.
 
 use serde_json::Value;
 
@@ -8,7 +8,7 @@ use crate::program::{CLEAN, Lab, SLOW, wait_until};
 const PAIR: [&str; 2] = ["--behaviours", "8.0.0-rc1,merged"];
 
 #[test]
-fn a_comparison_is_what_its_schema_says_and_the_same_for_any_number_of_threads() {
+fn a_comparison_matches_its_schema_and_is_the_same_for_any_number_of_threads() {
     let lab = Lab::new();
     let arguments = |jobs| {
         let fixed = ["compare", SLOW, CLEAN, "--seeds", "0..3"];
@@ -47,7 +47,7 @@ fn a_comparison_is_what_its_schema_says_and_the_same_for_any_number_of_threads()
     );
 }
 
-/// One behaviour is measured like several, and there is nothing to compare it with.
+/// A single behaviour gets the same metrics as several, but no differences.
 #[test]
 fn a_single_behaviour_is_measured() {
     let lab = Lab::new();
@@ -63,7 +63,7 @@ fn a_single_behaviour_is_measured() {
     assert_eq!(column["against_first"], Value::Null);
 }
 
-/// What a comparison says of a seed is what `run` says of it.
+/// A comparison and `run` report the same figures for a seed.
 #[test]
 fn figures_are_those_of_the_runs() {
     let lab = Lab::new();
@@ -142,9 +142,9 @@ fn tables_are_laid_out_for_people_documents_and_spreadsheets() {
     assert!(lines.any(|line| line == flagged), "{csv}");
 }
 
-/// Who has not come to an end has not been found to be well.
+/// A run that stopped early must not count as clean.
 #[test]
-fn what_ran_out_of_its_budget_is_not_said_to_be_without_a_finding() {
+fn a_run_that_exceeds_its_budget_is_not_reported_as_clean() {
     let lab = Lab::new();
     let mut plan: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
     plan["budget"] = serde_json::json!({"max_events": 100});
@@ -163,7 +163,7 @@ fn what_ran_out_of_its_budget_is_not_said_to_be_without_a_finding() {
 
 const RESUME: [&str; 2] = ["--resume", "state.json"];
 
-/// A comparison of two scenarios under two behaviours.
+/// Compares two scenarios under two behaviours.
 fn comparison(lab: &Lab, seeds: &str, more: &[&str]) -> Value {
     let fixed = ["compare", SLOW, CLEAN, "--seeds", seeds];
     let (code, report) = lab.json(&[&fixed[..], &PAIR, more].concat());
@@ -172,17 +172,17 @@ fn comparison(lab: &Lab, seeds: &str, more: &[&str]) -> Value {
 }
 
 #[test]
-fn a_resumed_comparison_gives_what_a_whole_one_gives() {
+fn a_resumed_comparison_equals_an_uninterrupted_one() {
     let lab = Lab::new();
     let whole = comparison(&lab, "3..9", &[]);
     comparison(&lab, "3..5", &RESUME);
     assert_eq!(comparison(&lab, "3..9", &RESUME), whole);
-    // Everything is done: nothing is left to run, and the report is the same.
+    // The checkpoint is complete, so nothing runs and the report is the same.
     assert_eq!(comparison(&lab, "3..9", &RESUME), whole);
 }
 
 #[test]
-fn a_state_of_another_comparison_is_refused() {
+fn a_checkpoint_of_another_comparison_is_refused() {
     let lab = Lab::new();
     comparison(&lab, "0..3", &RESUME);
     let state = lab.read("state.json");
@@ -219,10 +219,10 @@ fn a_state_of_another_comparison_is_refused() {
     refused(&with("0..3"), "the checksum does not match");
 }
 
-/// However a comparison is stopped, it goes on from there to the same report.
+/// A comparison resumes to the same report, however it was stopped.
 #[cfg(unix)]
 #[test]
-fn an_interrupted_comparison_can_go_on() {
+fn an_interrupted_comparison_can_resume() {
     let lab = Lab::new();
     let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"));
     command.current_dir(lab.path(""));
@@ -279,7 +279,7 @@ fn stale_reads_are_counted_whether_or_not_the_check_is_on() {
     assert!(found.as_u64() > Some(0), "{run}");
     let quiet = text.replace(r#""stale-read": {"enabled": true}"#, r#""stale-read": {}"#);
     assert_ne!(quiet, text);
-    // The check is expected of nobody any more.
+    // No behaviour expects the check any more.
     let mut quiet: Value = serde_json::from_str(&quiet).expect("JSON");
     quiet["expect"] = Value::Array(Vec::new());
     lab.write("quiet.json", &quiet.to_string());

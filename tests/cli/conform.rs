@@ -1,5 +1,4 @@
-//! `rebound conform`: servers that are none, nothing left behind, and real servers where there
-//! are any.
+//! `rebound conform`: fake servers, clean-up, and real servers if any are available.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -11,16 +10,16 @@ use serde_json::{Value, json};
 use crate::commands::assert_valid;
 use crate::program::{CLEAN, Lab, wait_until};
 
-/// What a real server prints for `--version`.
+/// The `--version` output of a real server.
 const VERSION: &str = "Valkey server v=8.0.1 sha=00000000:0 malloc=libc bits=64";
 
-/// A cluster that is driven.
+/// A cluster scenario that can run on live servers.
 const CLUSTER: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/scenarios/cluster-there-and-back.json"
 );
 
-/// A script that says that it is a server of that version, and otherwise does `instead`.
+/// Writes a script that answers `--version` with `version`, and otherwise runs `instead`.
 fn fake(lab: &Lab, name: &str, version: &str, instead: &str) -> String {
     let text = format!(
         "#!/bin/sh\nif [ \"$1\" = --version ]; then echo '{version}'; exit 0; fi\n{instead}\n"
@@ -35,7 +34,7 @@ fn executable(path: &Path) {
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).expect("a mode");
 }
 
-/// A folder for temporary files that is the test's own, so that it sees what is left there.
+/// Returns a private temporary directory, so that the test can see leftover files.
 fn temporary(lab: &Lab) -> PathBuf {
     let folder = lab.path("temporary");
     std::fs::create_dir_all(&folder).expect("a folder");
@@ -49,7 +48,7 @@ fn left_in(folder: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Processes whose arguments name this folder.
+/// Returns the processes whose arguments name this folder.
 fn processes_of(folder: &Path) -> Vec<String> {
     let wanted = folder.to_string_lossy().into_owned();
     let mut found = Vec::new();
@@ -63,8 +62,8 @@ fn processes_of(folder: &Path) -> Vec<String> {
     found
 }
 
-/// Runs `conform` with a server; its exit code and what it says on standard error. Nothing may be
-/// left.
+/// Runs `conform` with a server that must fail, and returns its standard error. Asserts that
+/// nothing is left behind.
 fn fails(lab: &Lab, server: &str, more: &[&str]) -> String {
     let folder = temporary(lab);
     let mut arguments = vec!["conform", "--server", server, CLEAN];
@@ -82,7 +81,7 @@ fn fails(lab: &Lab, server: &str, more: &[&str]) -> String {
 }
 
 #[test]
-fn what_is_no_server_is_said() {
+fn a_program_that_is_not_a_server_is_reported() {
     let lab = Lab::new();
     let said = fails(&lab, "./missing", &[]);
     assert!(
@@ -118,7 +117,7 @@ fn an_unknown_version_names_those_that_are_known() {
     for part in ["6.0.16", "8.0.1", "9.1", "--behaviour"] {
         assert!(said.contains(part), "{part}: {said}");
     }
-    // With a behaviour it is started, and its own complaint is heard.
+    // With `--behaviour` the server is started, and its own error is quoted.
     let said = fails(&lab, &old, &["--behaviour", "7.2.7"]);
     assert!(said.contains("too old"), "{said}");
 }
@@ -140,9 +139,9 @@ fn a_server_that_ends_or_hangs_is_quoted() {
     );
 }
 
-/// What a server without cluster mode says of its configuration is heard.
+/// The configuration error of a server without cluster mode is quoted.
 #[test]
-fn a_server_that_knows_no_clusters_is_quoted() {
+fn a_server_without_cluster_mode_is_quoted() {
     let lab = Lab::new();
     let refuses = "grep cluster-enabled \"$1\" && echo 'Bad directive'; exit 1";
     let server = fake(&lab, "old", VERSION, refuses);
@@ -158,7 +157,7 @@ fn a_server_that_knows_no_clusters_is_quoted() {
 }
 
 #[test]
-fn what_cannot_be_driven_is_named() {
+fn steps_that_cannot_run_live_are_named() {
     let lab = Lab::new();
     let text = lab.read(CLEAN).replace("\"live\": true", "\"live\": false");
     let lossy = text.replacen(
@@ -182,7 +181,7 @@ fn what_cannot_be_driven_is_named() {
         "{}",
         list.stdout
     );
-    // A scenario that says it is driven does not load with such a step.
+    // A scenario that is marked for live runs does not load with such a step.
     lab.write(
         "live.json",
         &lossy
@@ -194,10 +193,9 @@ fn what_cannot_be_driven_is_named() {
     assert!(ended.stderr.contains("\"live\": true"), "{}", ended.stderr);
 }
 
-/// Nothing that a scenario says is dropped in silence: it is driven, or refused by its name, and the
-/// list agrees.
+/// No scenario setting is silently ignored: it is applied or refused by name, and the list agrees.
 #[test]
-fn configuration_is_driven_or_refused() {
+fn configuration_is_applied_or_refused() {
     let lab = Lab::new();
     let server = fake(&lab, "server", VERSION, "echo was started; exit 1");
     let text = lab.read(CLEAN).replace("\"live\": true", "\"live\": false");
@@ -249,7 +247,7 @@ fn configuration_is_driven_or_refused() {
 }
 
 #[test]
-fn options_that_do_not_go_together_are_refused() {
+fn conflicting_options_are_refused() {
     let lab = Lab::new();
     for arguments in [
         &["conform"][..],
@@ -266,9 +264,9 @@ fn options_that_do_not_go_together_are_refused() {
     }
 }
 
-/// What is wrong with one recording of a folder is said in its place, and the others are compared.
+/// A bad recording in a folder is reported in its place, and the others are still compared.
 #[test]
-fn a_folder_of_recordings_is_compared_to_its_end() {
+fn a_bad_recording_does_not_stop_the_comparison_of_a_folder() {
     let lab = Lab::new();
     let folder = lab.path("recordings");
     std::fs::create_dir(&folder).expect("a folder");
@@ -288,12 +286,12 @@ fn a_folder_of_recordings_is_compared_to_its_end() {
         .as_str()
         .expect("a reason");
     assert!(why.contains("bad.jsonl: line 1: found"), "{why}");
-    // One that was named is an error by itself.
+    // A bad recording that is named explicitly is an error.
     let ended = lab.run(&["conform", "--recording", "recordings/bad.jsonl"]);
     assert_eq!(ended.code, 2, "{}", ended.stderr);
 }
 
-/// A signal ends what was started, and its folder.
+/// A signal ends the servers and removes their folder.
 #[test]
 fn a_signal_leaves_nothing_behind() {
     for (signal, scenario) in [(Signal::INT, CLEAN), (Signal::TERM, CLUSTER)] {
@@ -322,7 +320,7 @@ fn a_signal_leaves_nothing_behind() {
     }
 }
 
-/// Even a kill that the program cannot hear ends its servers.
+/// The servers end even on SIGKILL, which the program cannot handle.
 #[cfg(target_os = "linux")]
 #[test]
 fn servers_end_with_a_program_that_is_killed() {
@@ -342,7 +340,7 @@ fn servers_end_with_a_program_that_is_killed() {
     child.kill().expect("a kill");
     child.wait().expect("an end");
     wait_until("nothing runs", || servers.iter().all(|pid| has_ended(*pid)));
-    // Its folder is removed by the next one.
+    // The next run removes the folder.
     assert_eq!(left_in(&folder).len(), 1);
     fails(&lab, &fake(&lab, "ends", VERSION, "exit 1"), &[]);
 }
@@ -371,7 +369,7 @@ fn has_ended(pid: u32) -> bool {
     status_of(pid).is_none_or(|status| status.first().is_some_and(|state| state == "Z"))
 }
 
-/// Real servers, if the environment names any: paths, separated by colons.
+/// Returns the colon-separated server paths from the environment, if any.
 fn real_servers() -> Vec<String> {
     let named = std::env::var("REBOUND_SERVERS").unwrap_or_default();
     let servers: Vec<String> = named
@@ -385,9 +383,9 @@ fn real_servers() -> Vec<String> {
     servers
 }
 
-/// Scenarios that differed only because of how the servers were driven.
+/// Covers scenarios whose result is sensitive to the way the servers are driven.
 #[test]
-fn how_servers_are_driven_makes_no_difference() {
+fn the_live_driver_causes_no_differences() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/live");
     let scenarios = left_in(&folder);
     let lab = Lab::new();
@@ -399,10 +397,11 @@ fn how_servers_are_driven_makes_no_difference() {
     }
 }
 
-/// A server that somebody else kills is no difference, but an end with its last words.
+/// A server that is killed from outside ends the run with an error that quotes its log. It does not
+/// count as a difference.
 #[cfg(target_os = "linux")]
 #[test]
-fn a_server_that_dies_in_the_middle_is_said() {
+fn a_server_that_dies_during_a_run_is_reported() {
     let lab = Lab::new();
     for server in real_servers() {
         let child = Command::new(env!("CARGO_BIN_EXE_rebound"))
@@ -413,7 +412,7 @@ fn a_server_that_dies_in_the_middle_is_said() {
             .expect("a program to run");
         let parent = child.id();
         wait_until("its servers run", || children_of(parent).len() >= 2);
-        // By then they are synchronized, and the scenario goes on for longer.
+        // By then the servers are synchronised and the scenario is still running.
         std::thread::sleep(std::time::Duration::from_secs(3));
         let one = i32::try_from(children_of(parent)[0]).expect("a pid");
         kill_process(Pid::from_raw(one).expect("a pid"), Signal::KILL).expect("a signal");
@@ -424,9 +423,9 @@ fn a_server_that_dies_in_the_middle_is_said() {
     }
 }
 
-/// What agrees is said, and what differs each time is made small and kept.
+/// Agreements are reported. A reproducible difference is shrunk and saved.
 #[test]
-fn random_scenarios_are_drawn_driven_and_made_small() {
+fn random_scenarios_are_generated_run_live_and_shrunk() {
     let lab = Lab::new();
     for server in real_servers() {
         let random = |seeds: &str, more: &[&str]| {
@@ -439,7 +438,7 @@ fn random_scenarios_are_drawn_driven_and_made_small() {
         };
         let (code, report) = random("0..2", &[]);
         assert_eq!((code, &report["agree"]), (0, &Value::from(2)), "{report:#}");
-        // No server has the fault of the first release candidate any more, if it ever redirected.
+        // No real server has the bug of the first release candidate, even if it redirects.
         let (code, report) = random("0..1", &["--behaviour", "8.0.0-rc1", "--tries", "3"]);
         assert_eq!(code, 1, "{report:#}");
         let smallest = &report["runs"][0]["random"]["smallest"];
@@ -471,7 +470,7 @@ fn a_clean_failover_of_real_servers_agrees() {
         assert_eq!(ended.status.code(), Some(0), "{errors}{report:#}");
         assert_eq!(report["agree"], 1, "{report:#}");
         assert_eq!(left_in(&folder), Vec::<PathBuf>::new());
-        // What was recorded can be read again.
+        // The recording can be read back.
         let kept = report["runs"][0]["recording"]
             .as_str()
             .expect("a recording");
@@ -479,9 +478,9 @@ fn a_clean_failover_of_real_servers_agrees() {
     }
 }
 
-/// Distributions are compared if there are enough runs; if not, it is said.
+/// Distributions are compared if there are enough runs. Otherwise the report says so.
 #[test]
-fn several_runs_of_real_servers_are_taken_together() {
+fn several_runs_of_real_servers_are_aggregated() {
     let lab = Lab::new();
     for server in real_servers() {
         for (repeat, code) in [("2", "not_compared"), ("5", "agrees")] {

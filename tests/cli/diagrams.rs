@@ -1,4 +1,4 @@
-//! Diagrams of runs: in the terminal, as Mermaid, as pictures.
+//! Diagrams of runs as terminal text, Mermaid and SVG.
 
 use crate::program::{CLEAN, Lab, SLOW};
 
@@ -20,7 +20,7 @@ const BOUNCING: [&str; 11] = [
 const DRAWN: &str = include_str!("diagrams/issue-821.txt");
 const DRAWN_IN_ASCII: &str = include_str!("diagrams/issue-821-ascii.txt");
 
-/// Names the first line that differs.
+/// Asserts that two diagrams are equal, and names the first line that differs.
 fn assert_drawn(found: &str, expected: &str) {
     for (index, (found, expected)) in found.lines().zip(expected.lines()).enumerate() {
         assert_eq!(found, expected, "line {}", index + 1);
@@ -29,7 +29,7 @@ fn assert_drawn(found: &str, expected: &str) {
 }
 
 #[test]
-fn a_diagram_is_drawn_as_it_was_looked_at() {
+fn a_diagram_matches_its_snapshot() {
     let lab = Lab::new();
     let drawn = lab.run(&BOUNCING);
     assert_eq!((drawn.code, drawn.stderr.as_str()), (1, ""));
@@ -40,7 +40,7 @@ fn a_diagram_is_drawn_as_it_was_looked_at() {
 }
 
 #[test]
-fn no_line_is_wider_than_it_may_be() {
+fn no_line_exceeds_the_width() {
     let lab = Lab::new();
     for width in [50, 64, 80, 133, 200] {
         let width = width.to_string();
@@ -53,7 +53,7 @@ fn no_line_is_wider_than_it_may_be() {
 }
 
 #[test]
-fn too_little_room_is_refused_with_what_is_needed() {
+fn too_small_a_width_is_refused_with_the_minimum() {
     let lab = Lab::new();
     let refused = lab.run(&[&BOUNCING[..], &["--width", "30"]].concat());
     assert_eq!((refused.code, refused.stdout.as_str()), (2, ""));
@@ -67,7 +67,7 @@ fn too_little_room_is_refused_with_what_is_needed() {
 }
 
 #[test]
-fn colours_are_for_who_wants_them() {
+fn diagrams_are_coloured_only_when_enabled() {
     let lab = Lab::new();
     let plain = lab.run(&BOUNCING).stdout;
     assert!(!plain.contains('\x1b'));
@@ -110,7 +110,7 @@ fn rows_are_limited() {
 }
 
 #[test]
-fn a_picture_is_a_whole_document() {
+fn an_svg_is_self_contained() {
     let lab = Lab::new();
     let drawn = lab.run(&[&BOUNCING[..], &["--format", "svg"]].concat());
     assert_eq!((drawn.code, drawn.stderr.as_str()), (1, ""));
@@ -146,7 +146,7 @@ fn a_picture_is_a_whole_document() {
             .concat()
             .contains("6,691 more redirects back and forth")
     );
-    // Nothing but the picture itself is needed to look at it.
+    // The SVG refers to no external resource.
     for node in picture.descendants() {
         for attribute in node.attributes() {
             assert!(!matches!(attribute.name(), "href" | "src"), "{attribute:?}");
@@ -191,7 +191,7 @@ fn mermaid_is_short_enough_for_github() {
     assert!(all.stdout.chars().count() <= 50_000);
     let last = all.stdout.lines().last().unwrap_or_default();
     assert!(last.contains("more rows left out"), "{last}");
-    // Nothing that Mermaid would take for its own.
+    // No line contains a character that Mermaid would parse as syntax.
     for line in all.stdout.lines().skip(1) {
         let said = line.split_once(':').map_or("", |(_, said)| said);
         let rest = said

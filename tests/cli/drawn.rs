@@ -1,10 +1,10 @@
-//! `rebound report` of a run: what is drawn, and what is said where nothing can be.
+//! The diagram in `rebound report` of a run, and the explanation when none can be drawn.
 
 use crate::program::{CLEAN, Lab, SLOW};
 
 const PAGE: &str = "reports/out/handover-slow-8.0.0-rc1-seed-1.html";
 
-/// Whether a page has a picture of its run in it.
+/// Returns whether a page contains a diagram of its run.
 fn is_drawn(html: &str) -> bool {
     html.contains("id=\"canvas\"") && html.contains("{\"pictures\":[[\"")
 }
@@ -28,7 +28,7 @@ fn a_run_is_drawn_from_its_scenario_and_from_its_json_alike() {
     let ended = lab.run(&["report", "run.json", "--out", "again.html"]);
     assert_eq!(ended.stdout, "wrote again.html\n", "{}", ended.stderr);
     assert!(own == lab.read("again.html"), "the same bytes");
-    // Beside the report, too.
+    // The scenario is also found beside the report.
     lab.write("elsewhere/handover-slow.json", &lab.read(SLOW));
     lab.write("elsewhere/run.json", &run.to_string());
     lab.write(SLOW, &lab.read(CLEAN));
@@ -37,7 +37,7 @@ fn a_run_is_drawn_from_its_scenario_and_from_its_json_alike() {
     assert!(own == lab.read("beside.html"), "the same bytes");
 }
 
-/// Whoever opens the page reads first what went wrong, and sees it.
+/// The page starts with the finding and its diagram.
 #[test]
 fn a_page_leads_with_the_answer() {
     let lab = Lab::new();
@@ -92,7 +92,7 @@ fn a_part_of_a_run_makes_a_smaller_page() {
 }
 
 #[test]
-fn a_run_that_cannot_be_run_again_is_not_drawn_and_the_page_says_why() {
+fn a_run_that_cannot_be_reproduced_is_not_drawn_and_the_page_says_why() {
     let lab = Lab::new();
     let (_, mut run) = lab.json(&["run", SLOW]);
     run["trace_hash"] = "0123456789abcdef0123456789abcdef".into();
@@ -130,7 +130,7 @@ fn a_run_that_cannot_be_run_again_is_not_drawn_and_the_page_says_why() {
 }
 
 #[test]
-fn what_does_not_go_together_is_refused() {
+fn conflicting_report_options_are_refused() {
     let lab = Lab::new();
     let (_, run) = lab.json(&["run", SLOW]);
     lab.write("run.json", &run.to_string());

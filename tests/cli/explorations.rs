@@ -1,4 +1,4 @@
-//! `explore`: every order, and what it leaves behind.
+//! `rebound explore`: its verdicts, limits and output files.
 
 use std::net::TcpListener;
 
@@ -11,7 +11,7 @@ use crate::program::{CLEAN, Lab, SLOW};
 const SMALL: [&str; 4] = ["--clients", "1", "--commands", "1"];
 
 #[test]
-fn an_order_that_breaks_a_check_is_a_run() {
+fn a_counterexample_replays_as_a_run() {
     let lab = Lab::new();
     let before = [
         "explore",
@@ -36,7 +36,7 @@ fn an_order_that_breaks_a_check_is_a_run() {
 }
 
 #[test]
-fn no_order_breaks_what_was_mended() {
+fn a_fixed_behaviour_has_no_counterexample() {
     let lab = Lab::new();
     let (code, report) = lab.json(&[&["explore", CLEAN][..], &SMALL].concat());
     assert_eq!(code, 0);
@@ -44,13 +44,13 @@ fn no_order_breaks_what_was_mended() {
     assert_eq!(report["complete"], json!(true));
     let broken = report["checks"].as_array().expect("checks").iter();
     assert!(broken.clone().count() > 3 && broken.clone().all(|check| check["broken"].is_null()));
-    // What has no part in it is told.
+    // The output lists the parts of the scenario that the search ignores.
     let ended = lab.run(&[&["explore", SLOW][..], &SMALL].concat());
     assert!(ended.stdout.contains("timeline[1]"), "{}", ended.stdout);
 }
 
 #[test]
-fn a_search_without_room_is_inconclusive() {
+fn a_search_that_reaches_its_limit_is_inconclusive() {
     let lab = Lab::new();
     let most = ["--clients", "8", "--commands", "8", "--states", "2000"];
     let ended = lab.run(&[&["explore", CLEAN][..], &most].concat());
@@ -59,7 +59,7 @@ fn a_search_without_room_is_inconclusive() {
 }
 
 #[test]
-fn bounds_that_explode_end_at_the_limit_of_memory_with_an_estimate() {
+fn a_state_explosion_stops_at_the_memory_limit_with_an_estimate() {
     let bounds = ["explore", CLEAN, "--clients", "8", "--commands", "2"];
     let limits = ["--states", "3000000", "--memory", "80"];
     let (code, report) = Lab::new().json(&[&bounds[..], &limits].concat());
@@ -69,7 +69,7 @@ fn bounds_that_explode_end_at_the_limit_of_memory_with_an_estimate() {
 }
 
 #[test]
-fn what_cannot_be_explored_is_refused() {
+fn input_that_cannot_be_explored_is_refused() {
     let lab = Lab::new();
     lab.write(
         "cluster.json",

@@ -1,4 +1,4 @@
-//! The formats of build servers: JUnit XML, SARIF, summaries and annotations.
+//! The CI formats: JUnit XML, SARIF, summaries and annotations.
 
 use serde_json::{Value, json};
 
@@ -16,8 +16,8 @@ const ALL: [&str; 7] = [
     "--annotations",
 ];
 
-/// A scenario whose expectation of 8.0.1 fails in line 4 and whose other one holds; clients
-/// bounce under both.
+/// Writes a scenario whose expectation for 8.0.1 fails in line 4 and whose other expectation holds.
+/// Clients bounce under both behaviours.
 fn failing(lab: &Lab, file: &str) {
     let mut scenario: Value = serde_json::from_str(&lab.read(CANARY)).expect("JSON");
     let fields = scenario.as_object_mut().expect("an object");
@@ -32,8 +32,8 @@ fn failing(lab: &Lab, file: &str) {
     lab.write(file, &text);
 }
 
-/// A folder `kept` with a scenario that fails, and two regression seeds of it: one that passes
-/// or is broken in line 4, and one that has drifted in line 5.
+/// Creates the folder `kept` with a failing scenario and two regression seeds: one in line 4 that
+/// passes or fails, and one in line 5 that has drifted.
 pub fn kept(lab: &Lab, verdict: &str) {
     failing(lab, "kept/broken.json");
     let entry = |seed: &str, verdict: &str| {
@@ -72,7 +72,7 @@ pub fn sweep(lab: &Lab, scenario: &str, seeds: &str, more: &[&str]) -> Ended {
     lab.run(&[&["sweep", scenario, "--seeds", seeds], &ALL[..], more].concat())
 }
 
-/// The rule, level, file and line of each result.
+/// Returns the rule, level, file and line of each result.
 pub fn places(results: &[Value]) -> Vec<(String, String, String, u64)> {
     let text = |value: &Value| value.as_str().expect("text").to_owned();
     results
@@ -93,9 +93,9 @@ pub fn place(rule: &str, level: &str, file: &str, line: u64) -> (String, String,
     (rule.to_owned(), level.to_owned(), file.to_owned(), line)
 }
 
-/// What failed, drifted and passed stands in every format, with the line where it is written.
+/// Every format lists the failed, drifted and passed items with their source lines.
 #[test]
-fn a_check_is_told_in_every_format() {
+fn a_check_is_reported_in_every_format() {
     let lab = Lab::new();
     kept(&lab, "inconclusive");
     let ended = check(&lab, &["--format", "json"]);
@@ -205,7 +205,7 @@ fn formats_are_the_same_for_any_number_of_threads() {
 }
 
 #[test]
-fn what_passes_is_told_without_a_result() {
+fn passing_items_are_reported_without_a_result() {
     let lab = Lab::new();
     kept(&lab, "flagged");
     let ended = check(&lab, &["--bless"]);
@@ -255,7 +255,7 @@ fn a_flagged_sweep_names_its_checks_and_its_worst_seeds() {
     let found = report["findings"].as_object().expect("findings");
     assert_eq!(results.len(), found.len());
     for result in places(&results) {
-        // Where the operator begins.
+        // The result points at the operator's first step.
         let line = crate::stories::line_of(&lab, CANARY, "REPLICAOF new 6379");
         assert_eq!(result, place(&result.0, "error", CANARY, line));
         assert!(found.contains_key(&result.0));
@@ -270,7 +270,7 @@ fn a_flagged_sweep_names_its_checks_and_its_worst_seeds() {
     assert_eq!(ended.stderr.lines().count(), results.len());
 }
 
-/// An interrupted sweep is written down as what it is.
+/// An interrupted sweep is reported as interrupted.
 #[test]
 fn a_sweep_that_is_stopped_is_inconclusive_in_every_format() {
     let lab = Lab::new();
@@ -291,9 +291,9 @@ fn a_sweep_that_is_stopped_is_inconclusive_in_every_format() {
     assert!(lab.read("m.md").contains("stopped early"));
 }
 
-/// Every scenario that cannot be loaded is reported, at the line of its mistake.
+/// Every scenario that cannot be loaded is reported, at the line of its error.
 #[test]
-fn files_that_are_no_good_are_told_with_their_lines() {
+fn invalid_files_are_reported_with_their_lines() {
     let lab = Lab::new();
     kept(&lab, "flagged");
     lab.write("kept/a.json", "{\n\"name\": \"a\",\n\"nodes\": 5\n}");
@@ -347,7 +347,7 @@ fn files_that_are_no_good_are_told_with_their_lines() {
     );
 }
 
-/// Names may hold anything that a file's name may hold.
+/// Names may contain any character that a file name may contain.
 #[cfg(unix)]
 #[test]
 fn odd_names_break_no_format() {
@@ -395,7 +395,7 @@ fn odd_names_break_no_format() {
     );
 }
 
-/// Asserts that each table has rows of one length, and that no text became HTML.
+/// Asserts that the rows of each table have the same length, and that no text became HTML.
 fn assert_tables_are_whole(summary: &str) {
     let mut width = None;
     for line in summary.lines() {
@@ -406,7 +406,7 @@ fn assert_tables_are_whole(summary: &str) {
         let cells = line.matches('|').count();
         assert_eq!(*width.get_or_insert(cells), cells, "{summary}");
     }
-    // In a block of code it is none.
+    // Inside a code block it is not HTML.
     let odd = summary.lines().find(|line| line.contains("<i>"));
     assert!(
         odd.is_none_or(|line| line.trim_start().starts_with("rebound replay ")),
@@ -415,7 +415,7 @@ fn assert_tables_are_whole(summary: &str) {
 }
 
 #[test]
-fn nothing_to_check_is_told() {
+fn an_empty_check_is_reported() {
     let lab = Lab::new();
     lab.write("kept/readme.txt", "");
     assert_eq!(check(&lab, &[]).code, 4);
@@ -423,9 +423,9 @@ fn nothing_to_check_is_told() {
     assert_eq!(sarif(&lab.read("s.json")).len(), 1);
 }
 
-/// More than GitHub shows of a kind are summed up by the last.
+/// Annotations beyond GitHub's limit for a kind are summarised in the last one.
 #[test]
-fn many_annotations_end_with_a_sum() {
+fn excess_annotations_are_summarised() {
     let lab = Lab::new();
     for n in 0..12 {
         failing(&lab, &format!("kept/{n:02}.json"));
@@ -447,7 +447,7 @@ fn many_annotations_end_with_a_sum() {
     );
 }
 
-/// What cannot be written is refused before anything runs, and nothing else is written.
+/// An unwritable output is refused before anything runs, and no other output is written.
 #[test]
 fn outputs_that_cannot_be_written_are_refused_at_once() {
     let lab = Lab::new();
@@ -495,7 +495,7 @@ fn outputs_that_cannot_be_written_are_refused_at_once() {
     );
 }
 
-/// The file that GitHub collects summaries in is appended to; any other is replaced.
+/// GitHub's step summary file is appended to. Any other file is replaced.
 #[test]
 fn a_step_summary_is_appended() {
     let lab = Lab::new();
@@ -529,9 +529,9 @@ fn a_step_summary_is_appended() {
     assert!(lab.read("step.md").starts_with("## rebound sweep: "));
 }
 
-/// Files are named from the repository's root, wherever the program runs.
+/// Paths are relative to the repository's root, whatever the working directory.
 #[test]
-fn places_are_seen_from_the_workspace() {
+fn locations_are_relative_to_the_workspace() {
     let lab = Lab::new();
     failing(&lab, "inner/kept/broken.json");
     let arguments = [

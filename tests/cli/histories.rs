@@ -1,5 +1,5 @@
-//! `check-history` on histories in all the texts in which they come, on those that runs leave, and on
-//! public ones with published verdicts.
+//! `rebound check-history` on every input format, on histories of runs, and on public histories
+//! with published verdicts.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::commands::assert_valid;
 use crate::program::{CANARY, Lab};
 
-/// A folder with the small histories beside this file.
+/// Returns a folder with the small histories that are stored beside this file.
 fn lab() -> Lab {
     let lab = Lab::new();
     let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/histories");
@@ -23,7 +23,7 @@ fn lab() -> Lab {
 }
 
 #[test]
-fn each_text_is_read_and_judged() {
+fn each_history_format_is_parsed_and_checked() {
     let lab = lab();
     for (file, more, code, verdict, model) in [
         (
@@ -72,7 +72,7 @@ fn each_text_is_read_and_judged() {
 }
 
 #[test]
-fn what_has_no_place_is_explained() {
+fn an_operation_that_cannot_be_linearized_is_explained() {
     let lab = lab();
     let ended = lab.run(&["check-history", "stale-read.log", "cas-register.edn"]);
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
@@ -111,7 +111,7 @@ cas-register.edn: linearizable
 }
 
 #[test]
-fn what_is_no_history_is_refused_with_its_place() {
+fn a_malformed_history_is_refused_with_its_location() {
     let lab = Lab::new();
     let invoke = "{:process 0, :type :invoke, :f :read, :value nil}";
     for (text, parts) in [
@@ -197,9 +197,10 @@ fn what_is_no_history_is_refused_with_its_place() {
     );
 }
 
-/// A register with more in progress than the search can hold: said, and never a wrong verdict.
+/// A register with too many concurrent operations is reported as undecided, never with a wrong
+/// verdict.
 #[test]
-fn what_is_too_much_is_undecided() {
+fn a_history_that_exceeds_the_search_limit_is_undecided() {
     let lab = Lab::new();
     let line = |process, stage, value| {
         format!("{{:process {process}, :type :{stage}, :f :write, :value {value}}}\n")
@@ -217,9 +218,9 @@ fn what_is_too_much_is_undecided() {
     assert!(why.contains("the limit is 128"), "{why}");
 }
 
-/// What a run's own check says of it, `check-history` says of its file.
+/// `check-history` gives a run's history file the same verdict as the run's own check.
 #[test]
-fn the_history_of_a_run_is_judged_as_the_run_was() {
+fn the_history_of_a_run_gets_the_verdict_of_the_run() {
     let lab = lab();
     for name in ["two-histories", "one-history"] {
         let own = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("scenarios/{name}.json"));
@@ -253,12 +254,12 @@ fn the_history_of_a_run_is_judged_as_the_run_was() {
     assert!(!lab.path("a").exists());
 }
 
-/// The published verdicts on the histories below the folder that `REBOUND_HISTORIES` names: those of
-/// Porcupine's tests, in `porcupine` with `VERDICTS.tsv`, and those of Knossos, in `knossos/data`.
+/// Checks the published verdicts of the histories in `REBOUND_HISTORIES`: Porcupine's tests in
+/// `porcupine`, with `VERDICTS.tsv`, and Knossos's in `knossos/data`.
 #[test]
 fn published_verdicts_are_reproduced() {
     let Some(folder) = std::env::var_os("REBOUND_HISTORIES").map(PathBuf::from) else {
-        // Not through `eprintln!`, which nobody sees of a test that passes.
+        // `eprintln!` is captured, and hidden when the test passes.
         let said = "!! REBOUND_HISTORIES is not set: public histories are NOT CHECKED";
         let _ = writeln!(std::io::stderr(), "{said}");
         return;
@@ -287,7 +288,7 @@ fn published_verdicts_are_reproduced() {
     }
 }
 
-/// Asserts that each file has the verdict that was published.
+/// Asserts that each file gets its published verdict.
 fn assert_published(published: &[(PathBuf, bool)], more: &[&str]) {
     assert!(!published.is_empty());
     let files = published

@@ -1,20 +1,21 @@
-//! Files in which somebody put what a terminal, a browser or a reader of lines would obey: each
-//! string of each kind of file is replaced in turn.
+//! Input files with control characters and markup. Each string of each kind of file is replaced in
+//! turn.
 
 use rebound_fuzz::{Inputs, Target};
 use serde_json::{Value, json};
 
 use crate::program::{CANARY, Ended, Lab};
 
-/// What ends an attribute, an element and a line, moves a cursor and turns text around.
+/// A string that ends an attribute, an element and a line, moves the cursor and reverses the text
+/// direction.
 const EVIL: &str = "x'\"><b>&amp;\u{1b}[31m\r\nrebound: y\u{7}\u{9b}2J\u{202e}z";
 
-/// More than a line of anything.
+/// Returns a string that is longer than any line of output.
 fn long() -> String {
     "long".repeat(5_000)
 }
 
-/// A scenario that takes no time, with findings that have chains.
+/// Writes a fast scenario whose findings have redirect chains.
 fn small(lab: &Lab) -> &'static str {
     let mut scenario: Value = serde_json::from_str(&lab.read(CANARY)).expect("JSON");
     scenario["name"] = json!("small");
@@ -22,12 +23,12 @@ fn small(lab: &Lab) -> &'static str {
     "own/small.json"
 }
 
-/// More fields than any record has.
+/// An upper bound on the number of fields of a record.
 const MOST_FIELDS: usize = 50;
 
-/// Copies of `value` in each of which one string is another: a field's, or a name that is not the
-/// format's. Of a list's items, the first is enough, and so are the first entries of a map that has
-/// more than any record has fields.
+/// Returns copies of `value`, each with one string replaced by `other`: a field's value or a
+/// user-chosen key. Only the first item of a list is varied, and only the first entries of a map
+/// that is larger than any record.
 fn each_with(value: &Value, other: &str) -> Vec<Value> {
     match value {
         Value::String(_) => vec![json!(other)],
@@ -63,7 +64,7 @@ fn each_with(value: &Value, other: &str) -> Vec<Value> {
     }
 }
 
-/// Asserts that what was printed is lines of text, and that a complaint is a short one.
+/// Asserts that the output is plain lines of text, and that an error message is short.
 fn assert_harmless(ended: &Ended, what: &str) {
     let what: String = what.chars().take(500).collect();
     for text in [&ended.stdout, &ended.stderr] {
@@ -98,7 +99,7 @@ fn no_string_of_a_report_becomes_markup() {
         &["check", "--scenarios", "own", "--seeds-per-scenario", "1"],
     ] {
         let (_, report) = lab.json(arguments);
-        // Without the scenario beside it, a run is not run again.
+        // Without the scenario beside the report, the run is not repeated.
         let (mut taken, mut refused) = (0, 0);
         for changed in each_with(&report, EVIL) {
             lab.write("report.json", &changed.to_string());
@@ -126,7 +127,7 @@ fn no_string_of_a_report_becomes_markup() {
     }
 }
 
-/// Numbers, lists and fields that no run gives make a page or a refusal.
+/// Impossible numbers, lists and fields give a page or an error message.
 #[test]
 fn no_changed_report_breaks_its_page() {
     let lab = Lab::new();
@@ -143,7 +144,7 @@ fn no_changed_report_breaks_its_page() {
 }
 
 #[test]
-fn no_string_of_a_file_reaches_the_terminal_as_it_is() {
+fn no_string_of_a_file_reaches_the_terminal_unescaped() {
     let lab = Lab::new();
     let scenario = small(&lab);
     let read = |name: &str| -> Value { serde_json::from_str(&lab.read(name)).expect("JSON") };
@@ -203,7 +204,7 @@ fn no_string_of_a_file_reaches_the_terminal_as_it_is() {
 }
 
 #[test]
-fn no_string_of_a_recording_reaches_the_terminal_as_it_is() {
+fn no_string_of_a_recording_reaches_the_terminal_unescaped() {
     let lab = Lab::new();
     let recordings = concat!(env!("CARGO_MANIFEST_DIR"), "/sim/conform/tests/recordings");
     let text = std::fs::read_to_string(format!("{recordings}/8.0.1/S6-idle-2.jsonl"));

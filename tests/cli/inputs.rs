@@ -1,4 +1,4 @@
-//! Scenario files and outputs that are no good: one message each, exit code 2, nothing half-done.
+//! Invalid scenario files and outputs: each gives one message, exit code 2 and no partial result.
 
 use serde_json::{Value, json};
 
@@ -20,9 +20,9 @@ pub fn assert_refused(ended: &Ended, parts: &[&str]) {
     }
 }
 
-/// Each mistake in a scenario is answered with its place and what would be right.
+/// Each error in a scenario is reported with its location and the valid alternatives.
 #[test]
-fn mistakes_in_scenarios_are_named_with_their_place() {
+fn scenario_errors_are_reported_with_their_location() {
     let lab = Lab::new();
     let right: Value = serde_json::from_str(&lab.read(SLOW)).expect("JSON");
     let clog = |lasts: Value| json!({"at": "1s", "do": {"clog": {"from": "old", "to": "new", "lasts": lasts}}});
@@ -98,13 +98,13 @@ fn mistakes_in_scenarios_are_named_with_their_place() {
 }
 
 #[test]
-fn files_that_are_no_scenarios_are_refused() {
+fn files_that_are_not_scenarios_are_refused() {
     let lab = Lab::new();
     let whole = lab.read(SLOW);
     lab.write("truncated.json", &whole[..whole.len() / 2]);
     lab.write("empty.json", "");
     std::fs::write(lab.path("bytes.json"), [0xff, 0xfe, 0x00]).expect("a new file");
-    // A sparse file: large without taking room.
+    // A sparse file is large but takes no disk space.
     let huge = std::fs::File::create(lab.path("huge.json")).expect("a new file");
     huge.set_len(100 << 20).expect("a long file");
     let began = std::time::Instant::now();
@@ -179,7 +179,7 @@ fn unreadable_and_unwritable_files_are_refused() {
     ] {
         assert_refused(&lab.run(arguments), parts);
     }
-    // Nothing of these keeps the superuser out.
+    // Permissions do not apply to the superuser.
     lab.write("locked/secret.json", "{}");
     let lock = |name: &str, mode| {
         let rights = std::fs::Permissions::from_mode(mode);
@@ -200,10 +200,11 @@ fn unreadable_and_unwritable_files_are_refused() {
     assert_eq!(left.count(), 1, "nothing half-written is left");
 }
 
-/// A record replaces a file as a whole, through a link too, and never a device.
+/// `--record` replaces a file atomically, also through a symbolic link, and never replaces a
+/// device.
 #[cfg(unix)]
 #[test]
-fn a_record_is_written_whole_or_not_at_all() {
+fn a_recorded_schedule_is_written_atomically() {
     let lab = Lab::new();
     lab.write("real.json", "old");
     std::os::unix::fs::symlink(lab.path("real.json"), lab.path("link.json")).expect("a link");

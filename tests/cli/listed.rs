@@ -2,7 +2,7 @@
 
 use crate::program::{CLEAN, Lab, SLOW};
 
-/// Makes pages of each kind.
+/// Creates a page of each kind.
 fn pages(lab: &Lab) {
     let pair = ["--behaviours", "8.0.0-rc1,merged"];
     for arguments in [
@@ -16,7 +16,7 @@ fn pages(lab: &Lab) {
 }
 
 #[test]
-fn pages_are_listed_by_what_they_say_wherever_they_are() {
+fn pages_are_indexed_by_their_content_in_any_folder() {
     let lab = Lab::new();
     pages(&lab);
     lab.write("reports/out/notes.html", "<title>Somebody else's</title>");
@@ -52,7 +52,7 @@ fn pages_are_listed_by_what_they_say_wherever_they_are() {
 }
 
 #[test]
-fn what_is_no_folder_of_pages_is_said() {
+fn a_folder_without_pages_is_reported() {
     let lab = Lab::new();
     pages(&lab);
     lab.write("own/index.html", "<title>Mine</title>");
@@ -92,7 +92,7 @@ fn what_is_no_folder_of_pages_is_said() {
     refused(&["scenarios"], "scenarios has both pages and scenarios (");
 }
 
-/// A program in place of a browser writes down what it is given.
+/// A fake browser records its arguments.
 #[cfg(unix)]
 #[test]
 fn a_page_is_opened() {

@@ -1,4 +1,4 @@
-//! The command line, through the real program.
+//! End-to-end tests of the `rebound` binary.
 
 mod action;
 mod causes;

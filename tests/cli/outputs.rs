@@ -1,8 +1,8 @@
-//! Outputs that cannot be written: one clear line and exit code 2; a reader that leaves is no error.
+//! Unwritable outputs give one clear line and exit code 2. A closed pipe is not an error.
 
 use crate::program::{CANARY, CLEAN, Lab};
 
-/// Every command that prints, in every format, with what it exits with.
+/// Returns every command that prints, in every format, with its exit code.
 fn printing() -> Vec<(String, i32)> {
     let mut lines = vec![
         (format!("run {CANARY}"), 1),
@@ -76,10 +76,10 @@ fn a_full_standard_output_is_one_line_and_code_2() {
 
 #[cfg(unix)]
 #[test]
-fn a_reader_that_leaves_is_no_error() {
+fn a_closed_pipe_is_not_an_error() {
     let lab = lab();
     for (line, code) in printing() {
-        // Nobody listens from the start; or the reader has left before anything is written.
+        // Standard output is closed from the start, or the reader exits before the first write.
         for (before, after) in [("", ">&-"), ("sleep 0.05;", "| true")] {
             let status = "status=${PIPESTATUS[0]}; exit $status";
             let gone = lab.shell(&format!("({before} rebound {line}) {after}; {status}"));
@@ -93,7 +93,7 @@ fn a_reader_that_leaves_is_no_error() {
     }
 }
 
-/// Every option that names a file to be written, and what is said if that cannot be.
+/// Covers every option that names an output file.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
@@ -110,7 +110,7 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
         written.push(format!("sweep {CLEAN} --seeds 0..2 --{option} FILE"));
         written.push(format!("check --seeds-per-scenario 1 --{option} FILE"));
     }
-    // Files can be made there, and have no room; the device is always full; nobody writes there.
+    // Three cases: files can be created but not grow, the device is full, the path is not writable.
     let full = "trap '' XFSZ; ulimit -f 0;";
     for (prefix, file) in [(full, "out.txt"), ("", "/dev/full"), ("", "/proc/out.txt")] {
         for line in &written {
@@ -138,7 +138,7 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
     assert_eq!(names.count(), 4, "nothing half-written is left");
 }
 
-/// A regression seed whose trace is not known yet.
+/// Writes a regression seed whose trace hash is not known yet.
 fn regression(lab: &Lab) -> String {
     let (_, run) = lab.json(&["run", CANARY]);
     let findings: Vec<_> = run["findings_total"]

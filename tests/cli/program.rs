@@ -1,4 +1,4 @@
-//! The program and a folder with scenarios to run it in.
+//! Helpers that run the binary in a temporary folder with scenarios.
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use assert_cmd::Command;
 use serde_json::Value;
 
-/// A scenario in which nothing is expected to be found.
+/// A scenario without findings.
 pub const CLEAN: &str = "scenarios/clean-failover.json";
 /// A scenario in which clients bounce.
 pub const SLOW: &str = "scenarios/handover-slow.json";
@@ -15,13 +15,13 @@ pub const SLOW: &str = "scenarios/handover-slow.json";
 /// A scenario in which clients bounce under every server that redirects.
 pub const CANARY: &str = "scenarios/canary.json";
 
-/// A folder of its own for each test.
+/// The temporary working directory of one test.
 pub struct Lab {
     folder: tempfile::TempDir,
 }
 
 impl Lab {
-    /// A folder that holds the scenarios.
+    /// Creates a folder that holds the scenarios.
     pub fn new() -> Lab {
         let folder = tempfile::tempdir().expect("a temporary folder");
         std::fs::create_dir(folder.path().join("scenarios")).expect("a new folder");
@@ -33,13 +33,13 @@ impl Lab {
         Lab { folder }
     }
 
-    /// An empty folder, like the one in which a user runs an installed binary.
+    /// Creates an empty folder, like the one in which a user runs an installed binary.
     pub fn empty() -> Lab {
         let folder = tempfile::tempdir().expect("a temporary folder");
         Lab { folder }
     }
 
-    /// A path in the folder.
+    /// Returns a path in the folder.
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -56,7 +56,7 @@ impl Lab {
         std::fs::read_to_string(self.path(name)).expect("a readable file")
     }
 
-    /// The program, to be run in the folder.
+    /// Returns a command that runs the binary in the folder.
     pub fn rebound(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
         command
@@ -70,7 +70,7 @@ impl Lab {
         command
     }
 
-    /// Runs a line in a shell that finds the program by its name.
+    /// Runs `line` in a shell that has the binary on its `PATH`.
     pub fn shell(&self, line: &str) -> Ended {
         let program = Path::new(env!("CARGO_BIN_EXE_rebound"));
         let folder = program.parent().expect("a folder").display();
@@ -83,12 +83,12 @@ impl Lab {
         Ended::new(command.output().expect("bash"))
     }
 
-    /// Runs the program to its end.
+    /// Runs the binary and waits for it to exit.
     pub fn run(&self, arguments: &[&str]) -> Ended {
         Ended::new(self.rebound(arguments).output().expect("a program to run"))
     }
 
-    /// Runs the program and reads the one object that it prints.
+    /// Runs the binary and returns its exit code and the JSON object that it prints.
     pub fn json(&self, arguments: &[&str]) -> (i32, Value) {
         let ended = self.run(&[arguments, &["--format", "json"]].concat());
         assert_eq!(ended.stderr, "", "{arguments:?}");
@@ -98,13 +98,13 @@ impl Lab {
     }
 }
 
-/// What a run of the program left.
+/// The result of one command.
 pub struct Ended {
-    /// Its exit code.
+    /// The exit code.
     pub code: i32,
-    /// Its standard output.
+    /// Standard output.
     pub stdout: String,
-    /// Its standard error.
+    /// Standard error.
     pub stderr: String,
 }
 
@@ -119,7 +119,7 @@ impl Ended {
     }
 }
 
-/// Waits until something holds, looking again and again.
+/// Polls until `holds` returns true.
 pub fn wait_until(what: &str, holds: impl Fn() -> bool) {
     let limit = Instant::now() + Duration::from_secs(60);
     while !holds() {

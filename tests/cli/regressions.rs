@@ -17,7 +17,7 @@ fn every_expectation_is_one_item() {
         let named = |item: &&Value| item["scenario"].as_str().is_some_and(|s| s.contains(name));
         items.iter().filter(named).count()
     };
-    // As many as the file's expectations name behaviours.
+    // There is one item for each behaviour that a file's expectations name.
     for scenario in ["canary", "clean-failover", "handover-slow"] {
         let file: Value = serde_json::from_str(&lab.read(&format!("scenarios/{scenario}.json")))
             .expect("the scenario is JSON");
@@ -43,7 +43,8 @@ fn every_expectation_is_one_item() {
     }
 }
 
-/// A folder `kept` with nothing but one regression seed, of what a run gives now.
+/// Creates the folder `kept` with one regression seed that matches the current run, then applies
+/// `change` to it.
 fn with_regression(lab: &Lab, change: impl Fn(&mut Value)) {
     let (_, run) = lab.json(&["run", CANARY, "--seed", "7"]);
     let findings = run["findings_total"].as_object().expect("counts");
@@ -160,7 +161,7 @@ fn a_blessed_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
     assert_eq!(lab.run(&["check"]).code, 1);
 }
 
-/// An expectation that does not hold is a failure that names the seed to look at.
+/// A failed expectation names the seed to look at.
 #[test]
 fn a_broken_expectation_is_shown() {
     let lab = Lab::new();
@@ -188,7 +189,7 @@ fn nothing_to_check_is_not_a_success() {
     assert!(ended.stderr.starts_with("rebound: nothing to check"));
 }
 
-/// Whatever an entry names that is not there, the entry is to be mended.
+/// If an entry names something that does not exist, the error points at the entry.
 #[test]
 fn mistakes_in_entries_name_the_regression_file() {
     let lab = Lab::new();

@@ -1,11 +1,11 @@
-//! `rebound report`: pages of what other commands wrote, and of what it runs itself.
+//! `rebound report`: pages from the JSON of other commands, and from its own runs.
 
 use serde_json::Value;
 
 use crate::commands::assert_valid;
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 
-/// JSON of a command in a file.
+/// Writes a command's JSON to a file and returns it.
 fn written(lab: &Lab, name: &str, arguments: &[&str]) -> Value {
     let (_, value) = lab.json(arguments);
     lab.write(name, &value.to_string());
@@ -13,7 +13,7 @@ fn written(lab: &Lab, name: &str, arguments: &[&str]) -> Value {
 }
 
 #[test]
-fn every_kind_has_a_page_at_its_default_place() {
+fn every_kind_of_report_has_a_page_at_its_default_path() {
     let lab = Lab::new();
     written(&lab, "run.json", &["run", SLOW]);
     written(&lab, "sweep.json", &["sweep", SLOW, "--seeds", "0..3"]);
@@ -64,7 +64,7 @@ fn every_kind_has_a_page_at_its_default_place() {
 }
 
 #[test]
-fn what_it_runs_itself_is_what_the_other_commands_give() {
+fn its_own_runs_match_those_of_the_other_commands() {
     let lab = Lab::new();
     written(
         &lab,
@@ -118,7 +118,7 @@ fn what_it_runs_itself_is_what_the_other_commands_give() {
 }
 
 #[test]
-fn a_run_under_several_behaviours_says_where_they_part() {
+fn a_run_under_several_behaviours_shows_where_they_diverge() {
     let lab = Lab::new();
     let ended = lab.run(&["report", SLOW, "--behaviours", "8.0.0-rc1,merged"]);
     let page = "reports/out/handover-slow-8.0.0-rc1-merged-seed-1.html";
@@ -179,7 +179,7 @@ fn standard_input_is_read() {
     );
 }
 
-/// Reports of builds that knew neither detail nor courses nor paths are still read.
+/// Reports that lack details, activity over time and paths are still read.
 #[test]
 fn earlier_reports_are_still_read() {
     let lab = Lab::new();
@@ -346,7 +346,7 @@ fn bad_input_is_named() {
 }
 
 #[test]
-fn a_sweep_with_detail_is_the_same_for_any_number_of_threads_and_sittings() {
+fn a_sweep_with_detail_is_the_same_for_any_number_of_threads_and_resumes() {
     let lab = Lab::new();
     let detail = |arguments: &[&str]| {
         let (_, value) = lab.json(&[&["sweep", CANARY, "--detail"], arguments].concat());
@@ -441,7 +441,7 @@ fn a_regression_says_why_it_is_kept() {
 }
 
 #[test]
-fn flagged_and_clean_runs_are_told_apart() {
+fn flagged_and_clean_runs_are_contrasted() {
     let lab = Lab::new();
     // Of these seeds, one bounces.
     let seeds = ["--seeds", "20..30", "--behaviour", "8.0.0-rc1"];
@@ -471,7 +471,8 @@ fn flagged_and_clean_runs_are_told_apart() {
     };
     page("No figure clearly differs between 1 flagged and 9 clean runs.");
 
-    // The same a hundred times is no chance, but what checks count is left out.
+    // The same difference a hundred times is significant, but figures that checks count are left
+    // out.
     for one in apart.iter_mut() {
         let pairs = ["more", "less"].map(|which| one[which].as_u64().expect("a number") * 10_000);
         [one["more"], one["less"]] = pairs.map(Value::from);

@@ -1,8 +1,8 @@
-//! One range of seeds for several processes, and their results put together.
+//! `--shard` and `rebound merge`: one range of seeds split among processes.
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 
-/// Runs all shards of a command, in folders' order of names, and gives their files.
+/// Runs all shards of a command and returns their files, sorted by name.
 fn shards(lab: &Lab, command: &[&str], of: usize) -> Vec<String> {
     let files: Vec<String> = (1..=of).map(|number| format!("part-{number}")).collect();
     for (number, file) in (1..).zip(&files) {
@@ -14,13 +14,13 @@ fn shards(lab: &Lab, command: &[&str], of: usize) -> Vec<String> {
     files
 }
 
-/// Holds the merged shards of a command against one run of all seeds: what is printed and what is
-/// kept, byte for byte.
+/// Asserts that the merged shards equal one run of all seeds byte for byte, in output and
+/// checkpoint.
 fn merges_to_the_whole(command: &[&str]) {
     let lab = Lab::new();
     let whole = lab.run(&[command, &["--format", "json", "--resume", "whole"]].concat());
     let files = shards(&lab, command, 4);
-    // In any order.
+    // The order of the files does not matter.
     let files: Vec<&str> = files.iter().rev().map(String::as_str).collect();
     let options = ["--format", "json", "--out", "merged"];
     let merged = lab.run(&[&["merge"], &files[..], &options].concat());
@@ -52,7 +52,7 @@ fn merged_comparisons_equal_one_comparison() {
 }
 
 #[test]
-fn what_does_not_fit_together_is_named() {
+fn mismatched_shards_are_named() {
     let lab = Lab::new();
     let files = shards(&lab, &["sweep", CLEAN, "--seeds", "0..9"], 3);
     let [one, two, three] = &files[..] else {
@@ -118,7 +118,7 @@ fn what_does_not_fit_together_is_named() {
 }
 
 #[test]
-fn a_shard_that_was_stopped_goes_on_and_is_not_merged_before() {
+fn a_stopped_shard_must_be_resumed_before_it_is_merged() {
     let lab = Lab::new();
     let whole = ["sweep", SLOW, "--seeds", "0..100"];
     let shard = [&whole[..], &["--shard", "1/2", "--resume", "part"]].concat();
@@ -133,7 +133,7 @@ fn a_shard_that_was_stopped_goes_on_and_is_not_merged_before() {
 }
 
 #[test]
-fn job_arrays_say_which_shard_it_is() {
+fn job_array_variables_select_the_shard() {
     let lab = Lab::new();
     let sweep = |set: &[(&str, &str)], of: &str| {
         let arguments = [

@@ -1,9 +1,9 @@
-//! Findings across runs: new, ongoing, regressed and resolved ones, wherever they are told; and what
-//! cures them.
+//! `--since`: new, ongoing, regressed and resolved findings in every output, and the search for the
+//! rule that fixes one.
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 
-/// A folder with reports of three nights: a defect, its cure, and the defect again.
+/// Returns a folder with the reports of three nightly runs: a bug, its fix, and the bug again.
 fn nights() -> Lab {
     let lab = Lab::new();
     for (file, behaviour) in [
@@ -21,7 +21,7 @@ fn nights() -> Lab {
 const FINDING: &str = "bounce by hand-over, redirected by A B A";
 
 #[test]
-fn a_sweep_says_what_is_new_and_fails_only_then_if_that_is_wanted() {
+fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
     let lab = nights();
     let sweep = |behaviour: &str, more: &[&str]| {
         let own = [
@@ -64,7 +64,7 @@ fn a_sweep_says_what_is_new_and_fails_only_then_if_that_is_wanted() {
 }
 
 #[test]
-fn build_servers_are_told() {
+fn ci_formats_report_the_status_of_findings() {
     let lab = nights();
     let sweep = |behaviour: &str, since: &str| {
         let own = [
@@ -109,7 +109,7 @@ fn build_servers_are_told() {
 }
 
 #[test]
-fn a_page_says_what_is_new() {
+fn a_page_shows_new_findings() {
     let lab = nights();
     let page = |files: &[&str]| {
         let ended = lab.run(&[&["report", "--out", "page.html"], files].concat());
@@ -134,7 +134,7 @@ fn a_page_says_what_is_new() {
 }
 
 #[test]
-fn the_rule_that_cures_issue_821_is_named() {
+fn the_rule_that_fixes_issue_821_is_named() {
     let lab = Lab::new();
     let (code, report) = lab.json(&["bisect", SLOW, "--seeds", "0..3"]);
     assert_eq!(code, 1);
@@ -161,7 +161,7 @@ fn the_rule_that_cures_issue_821_is_named() {
         (ended.code, ended.stdout.contains("nothing found")),
         (0, true)
     );
-    // That a run was stopped is no finding to cure.
+    // A stopped run has no finding to fix.
     let mut stopped: serde_json::Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
     stopped["budget"] = serde_json::json!({"max_events": 100});
     lab.write("stopped.json", &stopped.to_string());
@@ -169,9 +169,9 @@ fn the_rule_that_cures_issue_821_is_named() {
     assert_eq!(ended.code, 3, "{}", ended.stdout);
 }
 
-/// `git bisect run` takes 125 for a revision that says nothing, and other codes for a bad one.
+/// `git bisect run` skips a revision on exit code 125, and treats other failures as bad.
 #[test]
-fn git_bisect_skips_what_says_nothing() {
+fn git_bisect_skips_inconclusive_revisions() {
     let lab = Lab::new();
     for (arguments, plain, code) in [
         (&["run", CLEAN][..], 0, 0),

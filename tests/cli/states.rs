@@ -1,4 +1,4 @@
-//! `rebound replay --state`: what every node and client is and does at an instant.
+//! `rebound replay --state`: the state of every node and client at an instant.
 
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ fn with<'a>(more: &[&'a str]) -> Vec<&'a str> {
 }
 
 #[test]
-fn the_state_in_the_middle_of_a_failover_is_told() {
+fn the_state_in_the_middle_of_a_failover_is_shown() {
     let lab = Lab::new();
     let ended = lab.run(&with(&["--until", "1.5s"]));
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
@@ -26,9 +26,9 @@ fn the_state_in_the_middle_of_a_failover_is_told() {
     ] {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);
     }
-    // Nobody else is told one by one.
+    // Other clients are not listed individually.
     assert!(!ended.stdout.contains("\napp/"), "{}", ended.stdout);
-    // Without an instant it is the end.
+    // The default instant is the end of the run.
     let end = lab.run(&STATE);
     for part in [
         "old         replica of new, link up\n",
@@ -71,7 +71,7 @@ fn nodes_and_clients_can_be_chosen() {
 }
 
 #[test]
-fn the_state_is_one_object_as_its_schema_says() {
+fn the_state_is_one_object_that_matches_its_schema() {
     let lab = Lab::new();
     let (code, state) = lab.json(&with(&["--until", "1.5s"]));
     assert_valid(&lab, "state", &state);
@@ -91,7 +91,7 @@ fn the_state_is_one_object_as_its_schema_says() {
 }
 
 #[test]
-fn a_behaviour_and_a_schedule_decide_as_for_the_story() {
+fn the_state_honours_the_behaviour_and_the_schedule() {
     let lab = Lab::new();
     let cured = lab.run(&with(&["--behaviour", "merged", "--until", "2s"]));
     assert_eq!(cured.code, 0);
@@ -108,7 +108,7 @@ fn a_behaviour_and_a_schedule_decide_as_for_the_story() {
 }
 
 #[test]
-fn what_makes_no_sense_for_a_state_is_refused() {
+fn options_that_do_not_apply_to_a_state_are_refused() {
     let lab = Lab::new();
     for more in [
         &["--kind", "node"][..],

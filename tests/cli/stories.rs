@@ -1,4 +1,4 @@
-//! What build servers are told of the run that shows a problem, and the page that goes with it.
+//! The story of a failing run in the CI formats, and its HTML page.
 
 use serde_json::Value;
 
@@ -6,14 +6,14 @@ use crate::formats::{kept, place, places, sweep};
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 use crate::validators::sarif;
 
-/// The line of a file, from one, that has these words.
+/// Returns the 1-based number of the line of `file` that contains `words`.
 pub fn line_of(lab: &Lab, file: &str, words: &str) -> u64 {
     let text = lab.read(file);
     let line = text.lines().position(|line| line.contains(words));
     line.expect("such a line") as u64 + 1
 }
 
-/// A result is where the scenario has what led to it, and so is each step of its path.
+/// A result, and each step of its path, points at the scenario line that led to it.
 #[test]
 fn a_result_has_the_steps_that_led_to_it() {
     let lab = Lab::new();
@@ -57,9 +57,9 @@ fn a_result_has_the_steps_that_led_to_it() {
     }
 }
 
-/// GitLab reads an attribute that the schema of others forbids.
+/// GitLab reads an attribute that the common JUnit schema forbids.
 #[test]
-fn gitlab_is_told_the_file_of_each_case() {
+fn gitlab_junit_names_the_file_of_each_case() {
     let lab = Lab::new();
     let arguments = ["sweep", CLEAN, "--seeds", "0..1", "--junit", "j.xml"];
     let file = format!("classname=\"scenarios.clean-failover\" file=\"{CLEAN}\"");

@@ -1,4 +1,4 @@
-//! Searches: what they print, keep and refuse.
+//! `rebound sweep --swarm`: its output, saved scenarios and errors.
 
 use serde_json::Value;
 
@@ -8,7 +8,7 @@ use crate::program::{CLEAN, Lab};
 const SEARCH: [&str; 5] = ["sweep", CLEAN, "--swarm", "--seeds", "0..20"];
 
 #[test]
-fn a_find_is_kept_as_a_scenario_that_shows_it() {
+fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
     let lab = Lab::new();
     let ended = lab.run(&[&SEARCH[..], &["--keep", "new/finds"]].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
@@ -64,7 +64,7 @@ fn its_json_is_valid_and_the_same_for_any_number_of_threads() {
 }
 
 #[test]
-fn it_ends_when_nothing_is_new() {
+fn the_search_ends_when_it_finds_nothing_new() {
     let lab = Lab::new();
     let search = [
         "sweep",
@@ -82,7 +82,7 @@ fn it_ends_when_nothing_is_new() {
 }
 
 #[test]
-fn options_that_mean_nothing_to_it_are_refused_with_a_reason() {
+fn inapplicable_options_are_refused_with_a_reason() {
     let lab = Lab::new();
     for (options, why) in [
         (
@@ -103,9 +103,9 @@ fn options_that_mean_nothing_to_it_are_refused_with_a_reason() {
     assert!(ended.stderr.contains("--swarm"), "{}", ended.stderr);
 }
 
-/// A seed alone would not repeat it: the timeline is the search's.
+/// The seed alone would not reproduce the failure, because the search generated the timeline.
 #[test]
-fn a_model_that_contradicts_itself_is_reported_with_what_it_takes() {
+fn a_violated_invariant_is_reported_with_a_reproduction() {
     let lab = Lab::new();
     let broken = ["--behaviour", "8.0.1 but promoted-before-asked"];
     let ended = lab.run(&[&SEARCH[..], &broken].concat());

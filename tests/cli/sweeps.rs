@@ -1,4 +1,4 @@
-//! Sweeps: the same whatever the number of threads, and resumable.
+//! `rebound sweep`: independence of the number of threads, and checkpoints.
 
 use std::io::Read;
 use std::process::{Command, Stdio};
@@ -100,7 +100,7 @@ fn a_sweep_agrees_with_its_runs() {
     assert_eq!(whole["hops"]["total"], hops);
 }
 
-/// A world that is used again, in whatever order, gives what a new one gives.
+/// A reused world gives the same trace as a fresh one, in any order of seeds.
 #[test]
 fn seeds_give_the_same_traces_in_any_order() {
     for (file, behaviour, seeds) in [
@@ -156,7 +156,7 @@ fn threads_verification_and_printing_change_nothing() {
 }
 
 #[test]
-fn a_resumed_sweep_gives_what_a_whole_one_gives() {
+fn a_resumed_sweep_equals_an_uninterrupted_one() {
     let lab = Lab::new();
     let whole = sweep(&lab, CANARY, "0..12", &[]);
     let resume = ["--resume", "state.json"];
@@ -169,12 +169,12 @@ fn a_resumed_sweep_gives_what_a_whole_one_gives() {
         &[&resume[..], &["--jobs", "1"]].concat(),
     );
     assert_eq!(sweep(&lab, CANARY, "0..12", &resume), whole);
-    // Everything is done: nothing is left to run, and the report is the same.
+    // The checkpoint is complete, so nothing runs and the report is the same.
     assert_eq!(sweep(&lab, CANARY, "0..12", &resume), whole);
 }
 
 #[test]
-fn a_state_of_another_sweep_is_refused() {
+fn a_checkpoint_of_another_sweep_is_refused() {
     let lab = Lab::new();
     sweep(&lab, CANARY, "0..4", &["--resume", "state.json"]);
     let state = lab.read("state.json");
@@ -205,7 +205,7 @@ fn a_state_of_another_sweep_is_refused() {
     );
     refused(CANARY, "2..90", &[], "for seeds");
     refused(CANARY, "0..4", &["--behaviour", "7.2.7"], "for behaviour");
-    // Once, such a change was taken for a seed that gives two results.
+    // Such a change must not be mistaken for a seed that gives two results.
     let mut other: Value = serde_json::from_str(&state).expect("JSON");
     let hash = &mut other["content"]["tally"]["flagged"][0]["trace_hash"];
     assert!(hash.is_string(), "{state}");
@@ -227,11 +227,11 @@ fn stop(mut child: std::process::Child, signal: &str) -> (String, Option<i32>) {
     (text, child.wait().expect("an end").code())
 }
 
-/// However a sweep is stopped, what its state says was finished need not be run again, and the
-/// sum is the same as that of an uninterrupted sweep.
+/// However a sweep is stopped, the seeds in its checkpoint are not run again, and the total equals
+/// that of an uninterrupted sweep.
 #[cfg(unix)]
 #[test]
-fn an_interrupted_sweep_reports_and_can_go_on() {
+fn an_interrupted_sweep_reports_and_can_resume() {
     let lab = Lab::new();
     let start = || {
         let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
@@ -271,7 +271,7 @@ fn an_interrupted_sweep_reports_and_can_go_on() {
     assert_eq!(whole["digest"], report["digest"]);
     assert_eq!(whole["events"], report["events"]);
 
-    // Killed without a warning: what was saved is there, whole, and holds.
+    // After SIGKILL the checkpoint is still complete and valid.
     let before = finished(&state());
     let child = start();
     wait_until("more seeds are kept", || finished(&state()) != before);
@@ -282,7 +282,7 @@ fn an_interrupted_sweep_reports_and_can_go_on() {
     let (_, resumed) = sweep(&lab, CLEAN, &saved, &["--resume", "state.json"]);
     assert_eq!(resumed["seeds"]["done"], more);
     assert_eq!(resumed, sweep(&lab, CLEAN, &saved, &[]).1);
-    // What the killed one was writing is gone, too.
+    // The killed process's temporary file is gone, too.
     let names = std::fs::read_dir(lab.path("")).expect("a folder");
     assert_eq!(names.count(), 2, "the scenarios and the state");
 }
@@ -298,15 +298,15 @@ fn a_time_limit_ends_a_sweep_early() {
     assert!(ended.stdout.contains("stopped early"), "{}", ended.stdout);
 }
 
-/// The state cannot be written any more once the sweep runs: it goes on and prints its report,
-/// and what was kept before stays.
+/// If the checkpoint becomes unwritable during a sweep, the sweep continues and prints its report,
+/// and the earlier checkpoint remains.
 #[cfg(target_os = "linux")]
 #[test]
-fn a_state_that_cannot_be_written_does_not_lose_the_report() {
+fn an_unwritable_checkpoint_does_not_lose_the_report() {
     let lab = Lab::new();
     sweep(&lab, CLEAN, "0..3", &["--resume", "state.json"]);
     let kept = lab.read("state.json");
-    // No file may grow: as on a full disk, files can be made but not written.
+    // As on a full disk, files can be created but not written.
     let full = "trap '' XFSZ; ulimit -f 0; set -o pipefail; rebound sweep";
     let out_of_room = format!("{full} {CLEAN} --seeds 0..9 --resume state.json | cat");
     // The device that is always full.

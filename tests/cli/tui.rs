@@ -1,4 +1,4 @@
-//! `rebound tui`, driven through a pseudo-terminal as a person would.
+//! `rebound tui`, driven through a pseudo-terminal.
 
 use std::io::{Read, Write};
 use std::num::NonZeroU16;
@@ -13,10 +13,10 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::program::{CLEAN, Lab, SLOW};
 
-/// How long the program may take for anything on a machine that is busy.
+/// The timeout of every wait, generous enough for a busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The program on a terminal of its own.
+/// The binary, running on its own pseudo-terminal.
 struct Session {
     child: Box<dyn Child + Send + Sync>,
     master: Box<dyn MasterPty + Send>,
@@ -24,7 +24,7 @@ struct Session {
     _slave: Box<dyn SlavePty + Send>,
     keys: Box<dyn Write + Send>,
     screen: Arc<Mutex<vt100::Parser>>,
-    /// The terminal's modes before the program began.
+    /// The terminal's modes before the program started.
     modes: String,
 }
 
@@ -84,8 +84,8 @@ impl Session {
         self.screen.lock().expect("no panic").screen().contents()
     }
 
-    /// Waits until the screen is as wanted, and nothing more is being drawn: what is read may be
-    /// a part of what was written.
+    /// Waits until `wanted` accepts the screen and drawing has stopped, because a read may return
+    /// only part of a frame.
     fn until(&self, what: &str, wanted: impl Fn(&str) -> bool) -> String {
         let start = Instant::now();
         let mut before = String::new();
@@ -100,12 +100,12 @@ impl Session {
         }
     }
 
-    /// Waits until something is on the screen.
+    /// Waits until `part` is on the screen.
     fn shows(&self, part: &str) -> String {
         self.until(part, |text| text.contains(part))
     }
 
-    /// Presses keys, then waits until something is on the screen.
+    /// Presses `keys`, then waits until `part` is on the screen.
     fn press(&mut self, keys: &str, part: &str) -> String {
         self.keys.write_all(keys.as_bytes()).expect("keys taken");
         self.keys.flush().expect("keys taken");
@@ -113,7 +113,7 @@ impl Session {
     }
 
     fn resize(&self, columns: u16, rows: u16) {
-        // First the reader: what the program draws at once is for the new size.
+        // Resize the parser first, because the program redraws for the new size at once.
         let mut parser = self.screen.lock().expect("no panic");
         let screen = parser.screen_mut();
         screen.set_size(nonzero(rows), nonzero(columns));
@@ -127,7 +127,7 @@ impl Session {
         kill_process(pid, signal).expect("a signal");
     }
 
-    /// Waits for the end, and sees that the terminal is as it was.
+    /// Waits for the program to exit, and asserts that the terminal is restored.
     fn end(mut self) -> ExitStatus {
         let start = Instant::now();
         let status = loop {
@@ -177,7 +177,7 @@ fn modes(master: &dyn MasterPty) -> String {
 
 const SEED: [&str; 4] = ["tui", SLOW, "--seed", "1"];
 
-/// The place and the end that the last line shows: `14,013/314,561`.
+/// Returns the position and the total from the status line: `14,013/314,561`.
 fn place(text: &str) -> (u64, u64) {
     let last = text.trim_end().lines().last().expect("a last line");
     let numbers = last.split(' ').nth(1).expect("a second word");
@@ -187,10 +187,10 @@ fn place(text: &str) -> (u64, u64) {
 }
 
 #[test]
-fn a_run_is_stepped_and_stopped_and_left() {
+fn stepping_breakpoints_and_quitting_work() {
     let lab = Lab::new();
     let mut session = Session::start(&lab.path(""), &SEED, (80, 24));
-    // It begins at what went wrong.
+    // It opens at the finding.
     let text = session.shows("▶ 1.320206s bounce readers/2 GET #136: ");
     for part in [
         "── Nodes",
@@ -203,7 +203,7 @@ fn a_run_is_stepped_and_stopped_and_left() {
     let all = place(&text).1;
     session.press("\x1b[H", "before the first");
 
-    // One on, one back, a hundred on, ten back, to both ends. (Keys as a terminal sends them.)
+    // Forward one, back one, forward a hundred, back ten, then to both ends, as raw key codes.
     let place_after = |session: &mut Session, keys: &str, at: u64| {
         let part = format!(" {}/", grouped(at));
         assert_eq!(place(&session.press(keys, &part)).0, at);
@@ -232,7 +232,7 @@ fn a_run_is_stepped_and_stopped_and_left() {
     let text = session.press("C", "breakpoint role old");
     session.shows("▶ 1.319829s old");
     assert_eq!(place(&session.text()).0, role, "{text}");
-    // A client, which is then followed.
+    // A client breakpoint, which also follows that client.
     let text = session.press("dall\raclient readers/1\rc", "breakpoint client readers/1");
     assert!(place(&text).0 > role);
     session.shows("readers/1*  connected to");
@@ -242,15 +242,15 @@ fn a_run_is_stepped_and_stopped_and_left() {
         "breakpoint finding connection-storm",
     );
     session.shows("▶ 1.607076s connection-storm arrivals/1: ");
-    // The next one, and one from the list.
+    // The next finding, then one chosen from the list.
     session.press("n", "▶ 2.273533s bounce arrivals/9 GET #0: ");
     session.press("\r", "Enter goes there");
     session.press("\x1b[H\x1b[B\r", "▶ 1.328159s bounce readers/4 GET #125: ");
     // The next bounce.
     session.press("gb", "▶ 1.320206s readers/2");
-    // A time, there and back.
+    // Jump forward and back by time.
     session.press("t1.5s\r", "▶ 1.500103s");
-    // A breakpoint that is none: the nearest is named, and the answer can be put right.
+    // An invalid breakpoint: the nearest valid one is suggested, and the input can be corrected.
     session.press(
         "agate StandaloneRedirct\r",
         "nearest: \"StandaloneRedirect\"",
@@ -264,7 +264,7 @@ fn a_run_is_stepped_and_stopped_and_left() {
         "\x1b",
         "breakpoints: 1 finding connection-storm, 2 gate StandaloneRedirect",
     );
-    // The story by itself, words in it, help.
+    // The story view, a text search in it, and help.
     session.press("s", "── Story of readers/4");
     session.press("g/demotes itself\r", "▶ 1.319829s old");
     session.press("?", "Esc goes back");
@@ -272,7 +272,7 @@ fn a_run_is_stepped_and_stopped_and_left() {
 
     // Other sizes.
     session.resize(40, 12);
-    // It is empty for a moment before it is drawn anew.
+    // The screen is briefly empty before it is redrawn.
     session.until("a small screen with the cursor's place", |text| {
         !text.contains("──") && text.contains("1.319829s")
     });
@@ -293,7 +293,7 @@ fn grouped(n: u64) -> String {
 }
 
 #[test]
-fn a_clean_run_ends_with_nought() {
+fn a_clean_run_exits_with_0() {
     let lab = Lab::new();
     let mut session = Session::start(&lab.path(""), &["tui", CLEAN, "--seed", "1"], (80, 24));
     session.shows("Findings: none");
@@ -302,7 +302,7 @@ fn a_clean_run_ends_with_nought() {
 }
 
 #[test]
-fn the_terminal_is_given_back_however_it_ends() {
+fn the_terminal_is_restored_on_every_exit() {
     let lab = Lab::new();
     let window = ["--until", "1.4s"];
     let arguments = [&SEED[..], &window].concat();
@@ -324,7 +324,7 @@ fn the_terminal_is_given_back_however_it_ends() {
 }
 
 #[test]
-fn colours_are_left_out_where_they_are_not_wanted() {
+fn colours_can_be_disabled() {
     let lab = Lab::new();
     let arguments = [&SEED[..], &["--until", "1.4s"]].concat();
     let never = [&arguments[..], &["--color", "never"]].concat();
@@ -351,7 +351,7 @@ fn colours_are_left_out_where_they_are_not_wanted() {
 }
 
 #[test]
-fn without_a_terminal_it_says_what_does_without_one() {
+fn without_a_terminal_it_suggests_an_alternative() {
     let lab = Lab::new();
     let ended = lab.run(&SEED);
     assert_eq!((ended.code, ended.stdout.as_str()), (2, ""));
@@ -368,7 +368,7 @@ fn without_a_terminal_it_says_what_does_without_one() {
 }
 
 #[test]
-fn mistakes_are_told_before_the_terminal_is_taken() {
+fn errors_are_reported_before_the_terminal_is_taken_over() {
     let lab = Lab::new();
     for (more, part) in [
         (&["--client", "nobody/7"][..], "no client \"nobody/7\""),
@@ -381,7 +381,7 @@ fn mistakes_are_told_before_the_terminal_is_taken() {
         assert_eq!((ended.code, ended.stdout.as_str()), (2, ""), "{more:?}");
         assert!(ended.stderr.contains(part), "{more:?}: {}", ended.stderr);
     }
-    // A terminal is not kept for a stretch in which nothing happens.
+    // The TUI does not open for a time range without events.
     let empty = [&SEED[..], &["--from", "100s"]].concat();
     let mut session = Session::start(&lab.path(""), &empty, (120, 24));
     session.shows("nothing happens from 100.000000s");
@@ -403,7 +403,7 @@ fn it_ends_when_its_terminal_goes_away() {
     let mut reader = pair.master.try_clone_reader().expect("a reader");
     let drawn = reader.read(&mut [0; 4096]).expect("what it draws");
     assert!(drawn > 0);
-    // As a window that is closed: nobody holds the other end any more.
+    // Closing the master side is what happens when a window is closed.
     drop(reader);
     drop(pair.master);
     let start = Instant::now();

@@ -1,4 +1,4 @@
-//! Judges of the formats of build servers: public schemas and parsers that are not our own.
+//! Validators for the CI formats, based on public schemas and third-party parsers.
 
 use std::path::Path;
 
@@ -12,7 +12,7 @@ fn schema(name: &str) -> String {
     std::fs::read_to_string(path).expect("a schema")
 }
 
-/// What the schema of JUnit XML objects to.
+/// Returns the violations of the JUnit XML schema.
 pub fn junit_objections(xml: &str) -> Vec<String> {
     let schema = schema("junit-10.xsd");
     let schema = uppsala::parse(&schema).expect("a schema in XML");
@@ -26,16 +26,16 @@ pub fn junit_objections(xml: &str) -> Vec<String> {
     }
 }
 
-/// Asserts that a document follows the schema of JUnit XML, and reads it.
+/// Asserts that a document conforms to the JUnit XML schema, and parses it.
 pub fn junit(xml: &str) -> TestSuites {
     let objections = junit_objections(xml);
     assert_eq!(objections, Vec::<String>::new(), "{xml}");
     junit_parser::from_reader(xml.as_bytes()).expect("JUnit XML")
 }
 
-/// What the schema of SARIF objects to.
+/// Returns the violations of the SARIF schema.
 pub fn sarif_objections(log: &Value) -> Vec<String> {
-    // As published this is no regular expression; the standard's errata say it right.
+    // The published pattern is not a valid regular expression. The standard's errata correct it.
     let wrong = "^[a-zA-Z]{2}|^[a-zA-Z]{2}-[a-zA-Z]{2}]?$";
     let schema = schema("sarif-2.1.0.json").replace(wrong, "^[a-zA-Z]{2}(-[a-zA-Z]{2})?$");
     let schema: Value = serde_json::from_str(&schema).expect("JSON");
@@ -49,7 +49,7 @@ pub fn sarif_objections(log: &Value) -> Vec<String> {
         .collect()
 }
 
-/// Asserts that a log follows the schema of SARIF, and reads the results of its run.
+/// Asserts that a log conforms to the SARIF schema, and returns the results of its run.
 pub fn sarif(text: &str) -> Vec<Value> {
     let log: Value = serde_json::from_str(text).expect("JSON");
     assert_eq!(sarif_objections(&log), Vec::<String>::new(), "{text}");
@@ -63,9 +63,9 @@ pub fn sarif(text: &str) -> Vec<Value> {
     results.clone()
 }
 
-/// The judges must be able to object.
+/// Guards against validators that accept everything.
 #[test]
-fn judges_object_to_what_is_wrong() {
+fn validators_reject_invalid_documents() {
     let right = "<testsuites name=\"x\"><testsuite name=\"a\" tests=\"1\" failures=\"0\" errors=\"0\">\
                  <testcase name=\"b\"/></testsuite></testsuites>";
     assert!(junit_objections(right).is_empty());

@@ -150,7 +150,7 @@ fn a_step_that_never_triggers_is_named() {
 }
 
 #[test]
-fn no_step_that_comes_to_nothing_leaves_a_run_clean() {
+fn a_step_without_effect_never_leaves_a_run_clean() {
     let sentinel = |timeline| pair(json!({"sentinel": {}, "timeline": timeline}));
     let timeline = |timeline| pair(json!({"timeline": timeline}));
     let restart = json!({"at": "1s", "do": {"restart": {"node": "b"}}});
@@ -243,7 +243,7 @@ fn a_stopped_run_says_first_that_it_is_incomplete() {
 }
 
 #[test]
-fn a_check_that_is_off_vouches_for_nothing() {
+fn a_disabled_check_is_not_reported_as_passed() {
     let ended = run(&pair(json!({"checks": {"lost-write": {"enabled": false}}})));
     assert_says(&ended.stdout, 4, &["The check for lost writes is off."]);
     assert!(!ended.stdout.contains("No writes lost"), "{}", ended.stdout);

@@ -1,5 +1,5 @@
-//! What is printed heeds the terminal's width. `REBOUND_UPDATE=1 cargo test --test cli widths` writes the
-//! expected outputs anew.
+//! Output fits the terminal's width. `REBOUND_UPDATE=1 cargo test --test cli widths` rewrites the
+//! expected outputs.
 
 use std::io::Read;
 use std::path::Path;
@@ -8,7 +8,7 @@ use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 
-/// What a command prints on a terminal of so many columns.
+/// Returns the output of a command on a terminal with `columns` columns.
 fn printed(lab: &Lab, columns: u16, line: &str) -> String {
     let size = PtySize {
         rows: 40,
@@ -21,14 +21,14 @@ fn printed(lab: &Lab, columns: u16, line: &str) -> String {
         .expect("a pseudo-terminal");
     let mut command = CommandBuilder::new("sh");
     let program = env!("CARGO_BIN_EXE_rebound");
-    // Progress is no output.
+    // Discard the progress display.
     command.args(["-c", &format!("{program} {line} --color never 2>/dev/null")]);
     command.cwd(lab.path("."));
     let mut reader = pair.master.try_clone_reader().expect("a reader");
     let mut child = pair.slave.spawn_command(command).expect("a program");
     drop(pair.slave);
     let mut bytes = Vec::new();
-    // A terminal whose program has ended ends with an error.
+    // Reading a terminal fails once its program has exited.
     let _ = reader.read_to_end(&mut bytes);
     child.wait().expect("an end");
     let text = String::from_utf8(bytes).expect("text");
@@ -54,7 +54,7 @@ fn no_line_is_longer_than_the_terminal() {
     ] {
         for columns in COLUMNS {
             let text = printed(&lab, columns, line);
-            // A command is copied as a whole.
+            // Commands are not wrapped, so that they can be copied.
             let own = text
                 .lines()
                 .filter(|own| !own.trim().starts_with("rebound "));

@@ -1,8 +1,8 @@
-//! What chance decides for a client: how long it thinks, and how its messages travel.
+//! A client's random draws: its think times, and the latency and loss of its messages.
 //!
-//! Every library gets the same answers. One lost message stops a client for 200 ms, so the totals
-//! of runs with different answers are some per cent apart, and could not be compared closely. All
-//! pay the same for them, too.
+//! Every library gets the same values at the same cost. One lost message stalls a client for 200
+//! ms, so runs with different values would differ by several per cent and could not be compared
+//! closely.
 
 use std::sync::LazyLock;
 
@@ -14,24 +14,24 @@ use crate::storm::{
 
 static THOUGHT: LazyLock<Distribution> = LazyLock::new(|| Distribution::exponential(MEAN_THOUGHT));
 
-/// How a message travels.
+/// The delay of one message.
 #[derive(Copy, Clone, Debug)]
 pub struct Journey {
-    /// Its latency, if it is not lost.
+    /// The latency without loss.
     latency: Duration,
-    /// How much later it arrives because it was lost; zero if it was not.
+    /// The retransmission delay, or zero if the message was not lost.
     pub lost_time: Duration,
 }
 
 impl Journey {
-    /// How long it takes altogether.
+    /// Returns the total delay.
     pub fn duration(self) -> Duration {
         self.latency + self.lost_time
     }
 }
 
-/// The streams that answer for a client. If they were one, a redirect more in one library would
-/// change all that comes after it.
+/// A client's random streams. They are separate so that one extra redirect in a library does not
+/// shift all later draws.
 #[derive(Copy, Clone, Debug)]
 pub struct Dice {
     thoughts: StreamId,
@@ -39,7 +39,7 @@ pub struct Dice {
 }
 
 impl Dice {
-    /// The dice of the client with this number.
+    /// Creates the streams of the client with this number.
     pub fn of_client(client: u32, chooser: &mut Chooser) -> Dice {
         Dice {
             thoughts: chooser.stream(format!("client/{client}/thoughts")),
@@ -47,12 +47,12 @@ impl Dice {
         }
     }
 
-    /// How long the client thinks.
+    /// Draws a think time.
     pub fn thought(self, chooser: &mut Chooser) -> Duration {
         chooser.sample(self.thoughts, "think", &THOUGHT)
     }
 
-    /// How its next message travels, or the reply to it.
+    /// Draws the delay of the next request or reply.
     pub fn journey(self, chooser: &mut Chooser) -> Journey {
         let latencies = (LONGEST_LATENCY - SHORTEST_LATENCY).as_nanos() + 1;
         let [lost, latency] =
@@ -68,14 +68,14 @@ impl Dice {
     }
 }
 
-/// Dice with a chooser of their own, for clients that share nothing.
+/// Streams with their own chooser, for clients that share no state.
 pub struct OwnDice {
     chooser: Chooser,
     dice: Dice,
 }
 
 impl OwnDice {
-    /// The dice of each client of a run.
+    /// Returns the streams of each client of a run.
     pub fn of_clients(storm: Storm) -> impl Iterator<Item = OwnDice> {
         (0..storm.clients).map(move |client| {
             let mut chooser = Chooser::default();

@@ -33,15 +33,15 @@ const USAGE: &str = "usage: cargo run --release -- [CLIENTS] [ROUNDS]";
 const CLIENTS: RangeInclusive<u32> = 50..=10_000;
 const ROUNDS: RangeInclusive<u32> = 1..=1_000;
 
-/// A library, and how it runs the workload.
+/// A library and its implementation of the workload.
 struct Library {
     name: &'static str,
     run: fn(Storm) -> Counts,
-    /// Whether it runs the same model as the first, and not a richer one.
+    /// True if it runs the same model as the first library, and not a richer one.
     is_alike: bool,
 }
 
-/// The first is what the others are compared with.
+/// The first entry is the baseline.
 const LIBRARIES: [Library; 5] = [
     Library {
         name: "rebound-engine",
@@ -70,10 +70,10 @@ const LIBRARIES: [Library; 5] = [
     },
 ];
 
-/// What was measured of a library.
+/// The measurements of one library.
 struct Measured {
     name: &'static str,
-    /// What happened in all rounds.
+    /// The totals of all rounds.
     counts: Counts,
     /// Nanoseconds per event in each round.
     costs: Vec<f64>,
@@ -88,7 +88,7 @@ impl Measured {
         self.counts = self.counts + counts;
     }
 
-    /// Nanoseconds per event in the median round.
+    /// Returns the nanoseconds per event in the median round.
     fn cost(&self) -> f64 {
         let mut costs = self.costs.clone();
         costs.sort_by(f64::total_cmp);
@@ -101,7 +101,7 @@ impl Measured {
     }
 }
 
-/// Runs the libraries in turn, so that a machine that is slower for a while is so for all.
+/// Interleaves the libraries, so that a temporary slowdown of the machine affects all of them.
 fn measure(clients: u32, rounds: u32) -> Vec<Measured> {
     let mut measured = LIBRARIES.map(|library| Measured {
         name: library.name,

@@ -1,4 +1,4 @@
-//! The table of results, and what a reader has to know about it.
+//! The table of results and its notes.
 
 use crate::Measured;
 
@@ -15,7 +15,7 @@ than 1 ms, so they run the model in slow motion: 1 us takes 1 ms of virtual time
 turmoil has all clients on one host, and the model delays its messages. Its 100,000 ticks take their
 time whatever happens in them, so that events cost less where there are more of them.";
 
-/// Prints a line for each library; the first is what the others are compared with.
+/// Prints a line for each library. The first is the baseline.
 pub fn print(measured: &[Measured]) {
     let reference = measured[0].cost();
     println!(

@@ -1,25 +1,25 @@
-//! Counts of what happens in a run, the same for every library.
+//! Event counters, shared by all libraries.
 
 use std::ops::Add;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use crate::storm::Answer;
 
-/// What happened in a run.
+/// The event counts of a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Counts {
-    /// Clients that had thought enough.
+    /// Think times that ended.
     pub thoughts: u64,
     /// Requests that reached a server.
     pub requests: u64,
-    /// Replies that reached a client, of commands that were executed.
+    /// Successful replies that reached a client.
     pub served: u64,
-    /// Replies that reached a client, of commands that were redirected.
+    /// Redirects that reached a client.
     pub redirects: u64,
 }
 
 impl Counts {
-    /// Everything that counts as an event.
+    /// Returns the total number of events.
     pub fn events(&self) -> u64 {
         self.thoughts + self.requests + self.served + self.redirects
     }
@@ -27,7 +27,7 @@ impl Counts {
     /// Checks that the totals are those of the same workload.
     ///
     /// # Errors
-    /// Says which total is more than one per cent apart.
+    /// Names the total that differs by more than one per cent.
     pub fn compare(&self, other: &Counts) -> Result<(), String> {
         for (what, one, another) in [
             ("events", self.events(), other.events()),
@@ -41,7 +41,7 @@ impl Counts {
         Ok(())
     }
 
-    /// A reply has reached a client.
+    /// Counts a reply that reached a client.
     pub fn reply(&mut self, answer: Answer) {
         match answer {
             Answer::Served => self.served += 1,
@@ -63,7 +63,7 @@ impl Add for Counts {
     }
 }
 
-/// The same, for tasks that count together.
+/// [`Counts`] that several tasks can update.
 #[derive(Debug, Default)]
 pub struct Tally {
     thoughts: AtomicU64,
@@ -73,17 +73,17 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// A client has thought enough.
+    /// Counts the end of a think time.
     pub fn thought(&self) {
         self.thoughts.fetch_add(1, Relaxed);
     }
 
-    /// A request has reached a server.
+    /// Counts a request that reached a server.
     pub fn request(&self) {
         self.requests.fetch_add(1, Relaxed);
     }
 
-    /// A reply has reached a client.
+    /// Counts a reply that reached a client.
     pub fn reply(&self, answer: Answer) {
         match answer {
             Answer::Served => &self.served,
@@ -92,7 +92,7 @@ impl Tally {
         .fetch_add(1, Relaxed);
     }
 
-    /// What was counted so far.
+    /// Returns the counts so far.
     pub fn counts(&self) -> Counts {
         Counts {
             thoughts: self.thoughts.load(Relaxed),

@@ -6,7 +6,7 @@ use crate::dice::Dice;
 use crate::storm::{Answer, END, Node, Server, Storm};
 use crate::tally::Counts;
 
-/// A client, by its number.
+/// A client's index.
 type ClientId = u32;
 
 #[derive(Copy, Clone)]
@@ -18,7 +18,7 @@ enum Event {
 
 struct Client {
     dice: Dice,
-    /// The server that it takes for the primary.
+    /// The server that the client believes is the primary.
     primary: Node,
 }
 
@@ -34,7 +34,7 @@ impl Cluster {
         agenda.schedule(agenda.now() + thought, Event::ThoughtEnds(id));
     }
 
-    /// Sends something that leaves a client, or a server for it, at `leaves`.
+    /// Schedules the arrival of a client's request or reply that is sent at `leaves`.
     fn send(&mut self, leaves: Time, id: ClientId, event: Event, agenda: &mut Agenda<Event>) {
         let journey = self.clients[id as usize].dice.journey(&mut agenda.chooser);
         agenda.schedule(leaves + journey.duration(), event);
@@ -73,7 +73,7 @@ impl World for Cluster {
 
     fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
 
-    /// Nothing is left to be done when the load ends.
+    /// The run has no settling phase after the load ends.
     fn settled(&self) -> bool {
         true
     }

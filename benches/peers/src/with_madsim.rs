@@ -19,12 +19,12 @@ use crate::slow_motion::{slow, workload_time};
 use crate::storm::{Answer, END, LONGEST_LATENCY, Node, SERVICE, SHORTEST_LATENCY, Storm};
 use crate::tally::{Counts, Tally};
 
-/// How long an endpoint takes to send or to receive.
+/// The time that an endpoint takes to send or to receive.
 const ENDPOINT: Duration = Duration::micros(1);
 /// The share of the endpoints in a latency: three of the four sleeps of a round trip, halved.
 const ENDPOINTS_IN_LATENCY: Duration = Duration::nanos(1_500);
 const PORT: u16 = 6379;
-/// Endpoints tell messages apart by tags; here there is one kind.
+/// The only message tag that this workload uses.
 const TAG: u64 = 0;
 
 impl Node {
@@ -33,7 +33,7 @@ impl Node {
     }
 }
 
-/// Queues the requests, since an endpoint does not keep messages that wait in order.
+/// Queues the requests, because an endpoint does not keep waiting messages in order.
 async fn receive(endpoint: Endpoint, queue: UnboundedSender<SocketAddr>, tally: Arc<Tally>) {
     loop {
         let (_, client) = endpoint.recv_from(TAG, &mut []).await.expect("a request");
@@ -57,7 +57,7 @@ async fn reply(
     }
 }
 
-/// The network has no retransmissions: whoever waits for a lost message sleeps so much longer.
+/// Sleeps for the retransmission delay of a lost message, which the network does not model.
 async fn wait_if_lost(dice: &mut OwnDice) {
     let lost_time = dice.journey().lost_time;
     if lost_time > Duration::ZERO {

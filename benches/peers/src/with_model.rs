@@ -14,8 +14,8 @@ use crate::storm::{
 };
 use crate::tally::Counts;
 
-/// The storm as a scenario. The message by which the old primary asks the new one to take over is held
-/// for half a second, and each redirects to the other until it comes.
+/// Returns the storm as a scenario. The message by which the old primary asks the new one to take
+/// over is held for half a second, and each redirects to the other until it arrives.
 fn scenario_of(clients: u32) -> String {
     let since_start = |time: Time| time.since(Time::ZERO);
     let (steps_down, end) = (since_start(STEPS_DOWN), since_start(END));
@@ -40,7 +40,7 @@ fn scenario_of(clients: u32) -> String {
     )
 }
 
-/// Runs the workload. What else the model does, such as replication, is not counted, but takes its time.
+/// Runs the workload. The model's other events, such as replication, are timed but not counted.
 pub fn run(storm: Storm) -> Counts {
     let text = scenario_of(storm.clients);
     let plan = scenario::parse(&text, "storm").expect("the scenario is in order");

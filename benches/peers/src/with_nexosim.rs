@@ -1,7 +1,7 @@
 //! The workload on `nexosim`: each client and each server is a model.
 //!
-//! A client schedules on itself what happens to its messages. When its request arrives, it asks
-//! the server through a requestor port, which answers at once and says when the reply leaves.
+//! A client schedules the events of its messages on itself. When its request arrives, it calls the
+//! server through a requestor port, which returns the reply and its send time at once.
 
 use std::ops::Add;
 
@@ -16,18 +16,18 @@ use crate::dice::OwnDice;
 use crate::storm::{Answer, END, Node, Server, Storm};
 use crate::tally::Counts;
 
-/// Where the run starts on the library's clock.
+/// The start of the run on the library's clock.
 const START: MonotonicTime = MonotonicTime::EPOCH;
 
 fn std_duration(span: Duration) -> std::time::Duration {
     std::time::Duration::from_nanos(span.as_nanos())
 }
 
-/// What a server says about a request that has just arrived.
+/// A server's response to a request that has just arrived.
 #[derive(Copy, Clone)]
 struct Reply {
     answer: Answer,
-    /// How long it takes until the reply leaves.
+    /// The time until the reply is sent.
     leaves_in: Duration,
 }
 
@@ -51,12 +51,12 @@ impl ServerModel {
 struct Client {
     servers: [UniRequestor<(), Reply>; 2],
     report: Output<Counts>,
-    /// The server that it takes for the primary.
+    /// The server that the client believes is the primary.
     primary: Node,
     counts: Counts,
 }
 
-/// The dice are no part of a client's state, since they cannot be serialized.
+/// The random streams are not part of a client's state, because they cannot be serialised.
 #[Model(type Env = OwnDice)]
 impl Client {
     #[nexosim(init)]
@@ -65,7 +65,7 @@ impl Client {
     }
 
     fn think(&mut self, cx: &Context<Self>, dice: &mut OwnDice) {
-        // The library schedules nothing for the present.
+        // The library cannot schedule an event at the current time.
         let thought = dice.thought().max(Duration::nanos(1));
         cx.schedule_event(std_duration(thought), schedulable!(Self::thought_ends), ())
             .expect("a thought takes time");

@@ -57,7 +57,7 @@ impl Clock {
     }
 }
 
-/// What a server sends back.
+/// A server's reply.
 struct Reply {
     left: Time,
     answer: Answer,
@@ -88,7 +88,7 @@ struct Server {
     node: Node,
     clock: Clock,
     socket: UdpSocket,
-    /// Held while the server works. Whoever waits gets it in turn.
+    /// Held while the server handles a request. Waiters acquire it in FIFO order.
     work: Mutex<()>,
     tally: Arc<Tally>,
 }
@@ -186,7 +186,7 @@ pub fn run(storm: Storm) -> Counts {
         .tick_duration(tick)
         .min_message_latency(none)
         .max_message_latency(none)
-        // A client has one message on its way at most, so that none finds a full buffer.
+        // Each client has at most one message in flight, so the buffer never overflows.
         .udp_capacity(storm.clients as usize)
         .simulation_duration(slow(END.since(Time::ZERO)) + tick)
         .build();

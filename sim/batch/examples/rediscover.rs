@@ -50,7 +50,7 @@ struct Row {
     /// The scenarios that have the finding by the same means; none for a defect.
     scenarios: Vec<String>,
     most: u64,
-    /// By guide and start, as `rediscover` gives them.
+    /// The seeds needed, by search strategy and start, as `rediscover` returns them.
     seeds: [Vec<u64>; 3],
 }
 
@@ -90,11 +90,11 @@ fn scenario(name: &str) -> Result<Plan> {
 }
 
 impl Wanted {
-    /// Every defect, and every finding of the library's scenarios.
+    /// Returns every defect, and every finding of the library's scenarios.
     fn all() -> Result<Wanted> {
         let mut wanted = Wanted::default();
         for defect in Defect::ALL {
-            // Those of clusters come last.
+            // Cluster defects come last in the enum.
             let ground = if defect < Defect::SecondVote {
                 STANDALONE
             } else {

@@ -1,5 +1,5 @@
-//! Benchmarks of the event queue and of draws on many streams. Compare only results from one
-//! sitting, since machines are noisy.
+//! Benchmarks of the event queue and of draws on many streams. Machines are noisy, so compare only
+//! results that were measured back to back.
 
 use std::hint::black_box;
 
@@ -39,7 +39,7 @@ fn queue(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// A chooser with this many streams, in the middle of a run.
+/// Returns a chooser with this many streams, as it is in the middle of a run.
 fn chooser(streams: u32) -> (Chooser, Vec<StreamId>) {
     let mut chooser = Chooser::default();
     let names = (0..streams).map(|stream| format!("stream/{stream}"));

@@ -1,5 +1,5 @@
-//! Two peers ping each other over a line that loses one message in ten, until one of them has
-//! heard a hundred pings. The same seed always gives the same run.
+//! Two peers ping each other over a link that loses one message in ten, until one of them has
+//! received a hundred pings. The same seed always gives the same run.
 
 use rebound_engine::{
     Distribution, Duration, Limits, Phase, Probability, Scheduler, StopReason, StreamId, TieBreak,
@@ -10,7 +10,7 @@ use rebound_engine::{
 enum Event {
     /// The ping reaches a peer.
     Arrives { at: usize },
-    /// A peer has waited long enough for an answer to its last ping.
+    /// A peer's last ping timed out.
     Timeout { at: usize, sent: u64 },
 }
 
@@ -27,7 +27,7 @@ impl Peers {
     fn ping(&mut self, from: usize, scheduler: &mut Scheduler<Event>) {
         self.sent[from] += 1;
         let now = scheduler.now();
-        // Both questions are always asked, so that other odds move no other answer.
+        // Both values are always drawn, so that changing the loss rate shifts no other draw.
         let delay = scheduler.chooser.sample(self.delay, "delay", &self.latency);
         if scheduler
             .chooser

@@ -9,7 +9,7 @@
 //! way when runs become much cheaper. The count depends on the compiler and on the CPU's vector
 //! instructions, so set limits on the machine that checks them.
 
-// What the macros make has no documentation.
+// The macros generate undocumented items.
 #![allow(missing_docs)]
 
 use std::path::Path;
@@ -99,7 +99,7 @@ fn at_most(instructions: u64) -> LibraryBenchmarkConfig {
     config
 }
 
-// One run. It gives the world back, so that taking it down does not count.
+// Returns the runner, so that dropping it is not measured.
 #[library_benchmark(setup = warmed)]
 #[bench::two_hundred_clients(args = (two_hundred_clients(), 1), config = at_most(332_000_000))]
 #[bench::bouncing(args = (bouncing(), 100), config = at_most(72_000_000))]

@@ -1,5 +1,5 @@
-//! Benchmarks of whole runs, and of a server and a client in isolation. Compare only results from
-//! one sitting, since machines are noisy.
+//! Benchmarks of whole runs, and of a server and a client in isolation. Machines are noisy, so
+//! compare only results that were measured back to back.
 
 mod machine;
 
@@ -40,7 +40,7 @@ fn two_hundred_clients(criterion: &mut Criterion) {
     records(criterion, plan);
 }
 
-/// A run whose records are kept, and their hash alone; the throughput is records.
+/// Measures a run that stores its records, and hashing them alone. Throughput is in records.
 fn records(criterion: &mut Criterion, plan: Plan) {
     let (mut runner, mut records) = (Runner::new(Arc::new(plan), behaviour()), Vec::new());
     runner.run(0, &mut records);
@@ -118,7 +118,7 @@ struct Served {
 }
 
 impl Served {
-    /// A client that has connected and issued its first command.
+    /// Creates a client that has connected and issued its first command.
     fn new() -> Served {
         let policy = client::policy("warm").expect("a preset");
         let mut chooser = Chooser::default();

@@ -1,4 +1,4 @@
-//! Runs a scenario with one seed and prints its verdict and what was found.
+//! Runs a scenario with one seed and prints its verdict and findings.
 //!
 //! `cargo run -p rebound-sim --example findings -- scenarios/handover-slow.json 1 8.0.0-rc1`
 
@@ -17,7 +17,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .unwrap_or("scenarios/handover-slow.json".into());
     let seed: u64 = arguments.next().map_or(Ok(1), |seed| seed.parse())?;
 
-    // After this nothing can be wrong with the input.
+    // Loading validates the scenario, so later steps cannot fail on bad input.
     let plan = Arc::new(load(Path::new(&file))?);
     let behaviour = match arguments.next() {
         Some(name) => behaviour_named(&name)?,

@@ -9,13 +9,13 @@ use rebound_engine::{
 };
 use rebound_net::{ConnId, HostId, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
 
-/// Commands a second, whatever the number of clients.
+/// The total commands per second, whatever the number of clients.
 const LOAD: u64 = 20_000;
 
-/// Events that are timed together.
+/// The number of events in one measurement.
 const EVENTS: u64 = 100_000;
 
-/// An event in two words, as the model has it.
+/// An event of two words, as in the model.
 #[derive(Copy, Clone)]
 struct Event(What, u64);
 
@@ -56,12 +56,12 @@ impl Event {
 struct Echo {
     network: Network<u32>,
     think: Distribution,
-    /// By connection.
+    /// The think-time stream of each connection.
     thoughts: Vec<StreamId>,
 }
 
 impl Echo {
-    /// Clients that begin to connect.
+    /// Creates the clients and starts their connections.
     fn new(clients: u32, scheduler: &mut Scheduler<Event>) -> Echo {
         let latency = Distribution::log_normal(Duration::micros(120), Duration::micros(400));
         let line = PathProfile {
@@ -166,7 +166,7 @@ impl World for Echo {
     }
 }
 
-/// The throughput is events.
+/// Throughput is in events.
 fn echo(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("echo");
     group.throughput(Throughput::Elements(EVENTS));

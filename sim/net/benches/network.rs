@@ -1,5 +1,5 @@
-//! A benchmark of message throughput. Compare only results from one sitting, since machines are
-//! noisy.
+//! A benchmark of message throughput. Machines are noisy, so compare only results that were
+//! measured back to back.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::{
@@ -23,12 +23,12 @@ impl From<NetEvent> for Event {
 struct Hosts {
     network: Network<u32>,
     connections: Vec<ConnId>,
-    /// Connections that are still being made, or replies that are still to come.
+    /// The number of pending connections or outstanding replies.
     awaited: usize,
 }
 
 impl Hosts {
-    /// Receives the arrivals at an end. The server echoes them.
+    /// Receives the messages that arrived at one end of a connection. The server echoes them.
     fn take(&mut self, scheduler: &mut Scheduler<Event>, conn: ConnId, side: Side) {
         while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
             match (arrival, side) {
@@ -72,7 +72,7 @@ impl World for Hosts {
     }
 }
 
-/// Lets time pass until nothing is awaited any more.
+/// Runs events until no connection or reply is pending.
 fn settle(hosts: &mut Hosts, scheduler: &mut Scheduler<Event>) {
     let limits = Limits {
         heal_at: scheduler.now(),
@@ -85,7 +85,7 @@ fn settle(hosts: &mut Hosts, scheduler: &mut Scheduler<Event>) {
     assert_eq!(scheduler.run(hosts, &limits), StopReason::Settled);
 }
 
-/// A server and this many clients that are connected with it.
+/// Returns a server with this many connected clients.
 fn connected(clients: u32) -> (Hosts, Scheduler<Event>) {
     let mut scheduler = Scheduler::new(TieBreak::Fifo);
     let latency = Distribution::log_normal(Duration::micros(100), Duration::millis(1));

@@ -1,4 +1,5 @@
-//! How fast a trace is put into words. Compare ratios within one sitting; machines are noisy.
+//! A benchmark of formatting a trace as text. Machines are noisy, so compare only results that were
+//! measured back to back.
 
 use std::hint::black_box;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ const FAILOVER: &str = r#"{
     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}]
 }"#;
 
-/// All records of a failover; the throughput is lines.
+/// Formats all records of a failover. Throughput is in lines.
 fn every_record(criterion: &mut Criterion) {
     let plan = scenario::parse(FAILOVER, "failover.json").unwrap_or_else(|error| panic!("{error}"));
     let (plan, mut records, all) = (Arc::new(plan), Vec::new(), StoryFilter::all());

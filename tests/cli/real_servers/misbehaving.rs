@@ -1,4 +1,5 @@
-//! Programs that are no servers or that misbehave: each gets one message and leaves nothing behind.
+//! Programs that are not servers or that misbehave: each gets one message and leaves nothing
+//! behind.
 
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};

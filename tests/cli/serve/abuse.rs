@@ -1,4 +1,5 @@
-//! Clients that misbehave, and signals at any time: others are still served, and nothing is left.
+//! Misbehaving clients and signals at any time: other clients are still served, and nothing is left
+//! behind.
 
 use std::net::Shutdown;
 
@@ -10,7 +11,7 @@ use crate::program::wait_until;
 
 const FULL: &str = "-ERR max number of clients reached";
 
-/// A request that sets `big` to a megabyte.
+/// Returns a request that sets `big` to a megabyte.
 fn set_big() -> String {
     format!(
         "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$1000000\r\n{}",
@@ -19,7 +20,7 @@ fn set_big() -> String {
 }
 
 #[test]
-fn half_a_request_half_a_connection_and_nonsense_hurt_nobody_else() {
+fn partial_requests_half_closes_and_garbage_affect_no_other_client() {
     let lab = lab(json!({}));
     let serving = Serving::start(&lab, &[]);
     let [mut silent, mut half, mut garbled, mut good] = [0; 4].map(|node| serving.connect(node));
@@ -53,7 +54,7 @@ fn a_client_that_never_reads_is_dropped() {
 }
 
 #[test]
-fn ten_thousand_connections_are_turned_away_above_the_bound() {
+fn ten_thousand_connections_are_rejected_above_the_limit() {
     let lab = lab(json!({}));
     let serving = Serving::start(&lab, &["--max-connections", "50"]);
     let mut held: Vec<Connection> = (0..50).map(|_| serving.connect(0)).collect();
@@ -81,7 +82,7 @@ fn a_session_that_fills_its_memory_ends_inconclusive() {
 }
 
 #[test]
-fn a_signal_leaves_a_whole_file_or_none() {
+fn a_signal_leaves_a_complete_file_or_none() {
     for requests in [0, 1, 30] {
         for signal in [Signal::INT, Signal::HUP, Signal::KILL] {
             let lab = lab(json!({}));
@@ -107,7 +108,7 @@ fn a_signal_leaves_a_whole_file_or_none() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn it_ends_with_its_parent_and_its_program_with_it() {
+fn serve_and_its_child_exit_when_the_parent_dies() {
     for last_words in ["exit", "kill -KILL $!"] {
         let lab = lab(json!({}));
         lab.shell(&format!(
@@ -115,7 +116,7 @@ fn it_ends_with_its_parent_and_its_program_with_it() {
              for _ in $(seq 6000); do [ -s pids ] || sleep 0.01; done; {last_words}"
         ));
         for pid in lab.read("pids").split_whitespace() {
-            // A process that is over has no program, even before it is reaped.
+            // An exited process has no executable, even before it is reaped.
             wait_until("it ends", || {
                 std::fs::read_link(format!("/proc/{pid}/exe")).is_err()
             });

@@ -1,5 +1,5 @@
-//! `rebound serve`, over real sockets. Whatever a test waits for stays so once it has come, so none
-//! depends on how fast the machine is.
+//! `rebound serve` over real sockets. Tests wait only for conditions that stay true, so none
+//! depends on the machine's speed.
 
 mod abuse;
 mod serving;
@@ -36,7 +36,7 @@ fn bounced(arguments: &[&str]) -> (Lab, Value) {
 }
 
 #[test]
-fn a_real_client_is_judged_as_a_run_is() {
+fn a_real_client_is_checked_like_a_simulated_one() {
     let (lab, report) = bounced(&["--junit", "j.xml", "--sarif", "s.sarif", "--html", "p.html"]);
     let client = &report["clients"][0];
     let figures = ["name", "connections", "redirects", "hops"].map(|field| &client[field]);
@@ -50,7 +50,7 @@ fn a_real_client_is_judged_as_a_run_is() {
 }
 
 #[test]
-fn a_recorded_session_is_shown_again_as_it_was_and_in_no_other_way() {
+fn a_recorded_session_replays_only_as_recorded() {
     let (lab, report) = bounced(&["--record", "r.json", "--seed", "7"]);
     std::fs::remove_file(lab.path("s.json")).expect("the scenario");
     assert_eq!(lab.json(&["run", "r.json"]), (1, report["run"].clone()));
@@ -98,7 +98,7 @@ fn assert_refused(lab: &Lab, line: &str, message: &str) {
 }
 
 #[test]
-fn a_program_is_told_where_the_servers_are_and_its_failure_counts() {
+fn a_program_gets_the_server_addresses_and_its_failure_counts() {
     let lab =
         lab(json!({"config": {"requirepass": true, "primaryauth": true}, "password": "secret"}));
     let talk = r#"exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT

@@ -1,4 +1,4 @@
-//! A `rebound serve` that runs beside a test, and connections to it.
+//! A `rebound serve` process in the background, and connections to it.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 
 use crate::program::Lab;
 
-/// A folder with `s.json`: a primary and its replica for ten minutes, and whatever `changes` says.
+/// Returns a folder with `s.json`: a primary and its replica for ten minutes, with `changes`
+/// applied.
 pub fn lab(changes: Value) -> Lab {
     let mut scenario = json!({
         "name": "s",
@@ -61,13 +62,13 @@ impl Serving {
         Connection::to(self.address(node)).expect("a connection")
     }
 
-    /// Its exit code and its report, after a signal.
+    /// Sends `signal`, and returns the exit code and the report.
     pub fn stop(self, signal: Signal) -> (Option<i32>, Value) {
         kill_process(Pid::from_child(&self.child), signal).expect("a process");
         self.wait()
     }
 
-    /// The same, when it ends by itself.
+    /// Waits for the process to exit, and returns the exit code and the report.
     pub fn wait(mut self) -> (Option<i32>, Value) {
         let report = serde_json::from_str(&line(&mut self.stdout)).unwrap_or_default();
         (self.child.wait().expect("an end").code(), report)
@@ -81,7 +82,7 @@ impl Drop for Serving {
     }
 }
 
-/// The next line; an empty one at the end.
+/// Returns the next line, or an empty string at the end of the stream.
 fn line(from: &mut BufReader<impl Read>) -> String {
     let next = from.lines().next();
     next.and_then(Result::ok).unwrap_or_default()
@@ -98,7 +99,7 @@ impl Connection {
         Some(Connection(BufReader::new(stream)))
     }
 
-    /// Whether it could be sent.
+    /// Sends `text`, and returns whether that succeeded.
     pub fn send(&mut self, text: &str) -> bool {
         self.0.get_mut().write_all(text.as_bytes()).is_ok()
     }
@@ -107,7 +108,7 @@ impl Connection {
         line(&mut self.0)
     }
 
-    /// The first line of the reply.
+    /// Sends `request`, and returns the first line of the reply.
     pub fn ask(&mut self, request: &str) -> String {
         self.send(&format!("{request}\r\n"));
         self.line()

@@ -1,4 +1,4 @@
-//! The application of both Rust examples: which commands it issues, and what it saw.
+//! The application that both Rust examples share: its commands and its statistics.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -6,12 +6,12 @@ use std::{env, fmt};
 
 const INTERVAL: Duration = Duration::from_millis(10);
 
-/// The value of `REBOUND_<name>`. Panics if it is not set.
+/// Returns the value of `REBOUND_<name>`. Panics if it is not set.
 pub fn setting(name: &str) -> String {
     env::var(format!("REBOUND_{name}")).expect("started by `rebound serve`")
 }
 
-/// What a command does with its key.
+/// The kind of a command.
 #[derive(Copy, Clone, Debug)]
 pub enum Kind {
     /// `SET`
@@ -20,7 +20,8 @@ pub enum Kind {
     Get,
 }
 
-/// Yields `SET` and `GET` in turn, with a key, until the time is up. No two commands are the same.
+/// Yields `SET` and `GET` alternately, each with a key, until the time is up. No two commands are
+/// the same.
 pub fn commands() -> impl Iterator<Item = (Kind, String)> {
     let seconds = setting("SECONDS").parse().expect("a number of seconds");
     let end = Instant::now() + Duration::from_secs_f64(seconds);
@@ -29,7 +30,8 @@ pub fn commands() -> impl Iterator<Item = (Kind, String)> {
         .take_while(move |_| Instant::now() < end)
 }
 
-/// A function that gives the time until the next command is due. Short delays are made up for.
+/// Returns a function that gives the time until the next command is due. It catches up after short
+/// delays.
 pub fn pauses() -> impl FnMut() -> Duration {
     let mut due = Instant::now();
     move || {
@@ -39,8 +41,8 @@ pub fn pauses() -> impl FnMut() -> Duration {
     }
 }
 
-/// What the application saw. An outage lasts from the issue of a command until one of the same kind
-/// is served.
+/// The application's statistics. An outage lasts from the issue of a command until one of the same
+/// kind is served.
 #[derive(Debug, Default)]
 pub struct Tally {
     served: u32,

@@ -32,7 +32,7 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// A machine with a primary that has accepted `clients` connections.
+    /// Creates a machine with a primary that has accepted `clients` connections.
     pub fn with_primary(clients: u32) -> (Machine, Server, Vec<ConnSlot>) {
         let mut machine = Machine {
             addresses: AddressBook::new([("old".to_owned(), 6379)]),

@@ -13,7 +13,7 @@ async fn main() -> Result<(), Error> {
     };
     let client = Builder::from_config(config)
         .with_connection_config(|connection| connection.auto_client_setname = true)
-        // Without a policy it never connects again.
+        // Without a policy, fred never reconnects.
         .set_policy(ReconnectPolicy::default())
         .build()?;
     client.init().await?;
