@@ -50,7 +50,7 @@ const EXAMPLES: &[&str] = &[
     "man --out man1",
 ];
 
-/// Whether a global option changes what `command` does. Every command accepts all of them.
+/// Returns whether a global option affects `command`. Every command accepts all of them.
 fn applies(option: &str, command: &str) -> bool {
     let prints_a_file = matches!(command, "schema" | "completions" | "man");
     let is_a_listing = prints_a_file || matches!(command, "behaviours" | "policies" | "scenarios");

@@ -1,10 +1,10 @@
-//! A mistake is answered by one message that begins with the program's name, and exit code 2.
+//! Usage errors: each gives one message that begins with the program's name, and exit code 2.
 
 use crate::program::{CLEAN, Lab};
 
-/// A scenario of the library needs neither its folder nor its ending, and a run no seed.
+/// A library scenario needs neither its folder nor its extension, and `run` needs no seed.
 #[test]
-fn a_name_means_a_scenario_of_the_library() {
+fn a_bare_name_selects_a_library_scenario() {
     let lab = Lab::new();
     let whole = lab.run(&["run", CLEAN, "--seed", "1"]);
     for name in ["clean-failover", "clean-failover.json"] {
@@ -22,7 +22,7 @@ fn a_name_means_a_scenario_of_the_library() {
 }
 
 #[test]
-fn a_mistake_is_answered_with_what_was_expected() {
+fn a_usage_error_names_the_expected_input() {
     let lab = Lab::new();
     for (arguments, part) in [
         (

@@ -1,4 +1,4 @@
-//! Which deliberately broken models scenarios notice.
+//! `rebound mutate`: the injected defects that scenarios detect.
 
 use serde_json::{Value, json};
 
@@ -6,7 +6,7 @@ use crate::commands::assert_valid;
 use crate::inputs::assert_refused;
 use crate::program::{CLEAN, Lab, SLOW};
 
-/// One of each outcome.
+/// One defect for each outcome.
 const FOUR: &[&str] = &[
     "--seeds",
     "0..2",
@@ -15,7 +15,7 @@ const FOUR: &[&str] = &[
 ];
 
 #[test]
-fn a_scenario_says_which_broken_models_it_notices() {
+fn the_defects_that_a_scenario_detects_are_listed() {
     let lab = Lab::new();
     let (code, report) = lab.json(&[&["mutate", CLEAN], FOUR].concat());
     assert_eq!(code, 0);
@@ -33,7 +33,7 @@ fn a_scenario_says_which_broken_models_it_notices() {
     assert!(text.stdout.starts_with(first), "{}", text.stdout);
     let quiet = lab.run(&[&["mutate", CLEAN, "--quiet"], FOUR].concat());
     assert_eq!(quiet.stdout, first);
-    // What was noticed can be looked at.
+    // A detected defect can be reproduced.
     let seed = broken[0]["seed"].as_str().expect("a seed");
     let behaviour = "8.0.1 but never-promoted";
     let (code, run) = lab.json(&["run", CLEAN, "--seed", seed, "--behaviour", behaviour]);
@@ -41,7 +41,7 @@ fn a_scenario_says_which_broken_models_it_notices() {
 }
 
 #[test]
-fn several_scenarios_are_taken_together() {
+fn the_results_of_several_scenarios_are_combined() {
     let lab = Lab::new();
     let both = ["mutate", CLEAN, SLOW, "--behaviour", "8.0.1"];
     let ended = lab.run(&[&both, FOUR].concat());
@@ -56,7 +56,7 @@ fn several_scenarios_are_taken_together() {
     }
 }
 
-/// A scenario that expects nothing, or anything, guards nothing.
+/// A scenario detects no defect if it has no expectations, or if they allow any result.
 #[test]
 fn a_scenario_that_cannot_fail_says_so() {
     let lab = Lab::new();
@@ -79,7 +79,7 @@ fn a_scenario_that_cannot_fail_says_so() {
 }
 
 #[test]
-fn an_expectation_that_fails_without_any_defect_is_said_first() {
+fn an_expectation_that_fails_without_any_defect_is_reported_first() {
     let lab = Lab::new();
     let mut wrong: Value = serde_json::from_str(&lab.read(SLOW)).expect("JSON");
     wrong["expect"] = json!([{"verdict": "clean"}]);

@@ -179,7 +179,7 @@ fn standard_input_is_read() {
     );
 }
 
-/// Reports that lack details, activity over time and paths are still read.
+/// Reports without the fields that later builds added are still read.
 #[test]
 fn earlier_reports_are_still_read() {
     let lab = Lab::new();
@@ -471,8 +471,7 @@ fn flagged_and_clean_runs_are_contrasted() {
     };
     page("No figure clearly differs between 1 flagged and 9 clean runs.");
 
-    // The same difference a hundred times is significant, but figures that checks count are left
-    // out.
+    // With 100 times the runs the difference is significant. Figures that checks count are omitted.
     for one in apart.iter_mut() {
         let pairs = ["more", "less"].map(|which| one[which].as_u64().expect("a number") * 10_000);
         [one["more"], one["less"]] = pairs.map(Value::from);

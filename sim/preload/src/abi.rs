@@ -116,9 +116,9 @@ pub struct Descriptor {
     pub start: AtomicU32,
     /// The offset after the last one.
     pub end: AtomicU32,
-    /// Whether a read after `end` fails with `EAGAIN`.
+    /// True if a read after `end` fails with `EAGAIN`.
     pub drained: AtomicBool,
-    /// Whether the send buffer has room for a full journal.
+    /// True if the send buffer has room for a full journal.
     pub writable: AtomicBool,
 }
 
@@ -146,9 +146,9 @@ pub struct Shared {
     pub result: AtomicI64,
     /// A signal that the thread must handle before it returns the result, or 0.
     pub signal: AtomicU32,
-    /// Whether `descriptors` describes the running process. It never describes a forked child.
+    /// True if `descriptors` describes the running process. It never describes a forked child.
     pub cached: AtomicBool,
-    /// Whether the guest reports reads and writes of files.
+    /// True if the guest reports reads and writes of files.
     pub watch_files: AtomicBool,
     /// The cached state of each descriptor.
     pub descriptors: [Descriptor; MAX_FDS],

@@ -44,7 +44,7 @@ pub(super) struct RespConnection {
     queued: Vec<ReplOp>,
     /// Delivered bytes that the server has not read.
     pub(super) unread: usize,
-    /// Whether the server has read the first pending request and is holding it.
+    /// True if the server has read the first pending request and is holding it.
     postponed: bool,
 }
 

@@ -58,7 +58,7 @@ pub(super) struct Deployment {
     epoch: Duration,
     /// The length of the warm-up: the machines' time at the scenario's time zero.
     pub(super) origin: Duration,
-    /// Whether the warm-up is over.
+    /// True if the warm-up is over.
     pub(super) in_run: bool,
     breakpoint: Option<Breakpoint>,
     debugged: bool,

@@ -37,7 +37,7 @@ struct NodeLedger {
     replid: String,
     /// A lower bound of the node's offset.
     offset: u64,
-    /// Whether the process has died and has not reported a status since.
+    /// True if the process has died and has not reported a status since.
     restarting: bool,
     dropped: Vec<DroppedWrites>,
 }

@@ -38,11 +38,11 @@ pub(super) struct PeerLink {
     arriving: VecDeque<Vec<u8>>,
     /// While the world has no connection for this end: the effects that wait for it.
     held: Option<Vec<Effect>>,
-    /// Whether both ends are the client ports of nodes, and `PSYNC` has not been answered yet.
+    /// True if both ends are the client ports of nodes, and `PSYNC` has not been answered yet.
     in_handshake: bool,
-    /// Whether `PSYNC` has been answered.
+    /// True if `PSYNC` has been answered.
     replicates: bool,
-    /// Whether the `PSYNC` carried `FAILOVER`.
+    /// True if the `PSYNC` carried `FAILOVER`.
     fails_over: bool,
 }
 

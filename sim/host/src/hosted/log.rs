@@ -14,9 +14,9 @@ use super::addresses;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct LogLine<'a> {
     pub(super) text: &'a str,
-    /// Whether its level is notice or warning. Every change of role or link logs such a line.
+    /// True if its level is notice or warning. Every change of role or link logs such a line.
     pub(super) is_notice: bool,
-    /// Whether a forked child wrote it.
+    /// True if a forked child wrote it.
     pub(super) from_child: bool,
 }
 

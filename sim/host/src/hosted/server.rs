@@ -56,7 +56,7 @@ pub(super) struct HostedProcess {
     pub(super) observer: AdminConnection<ObserverQuery>,
     pub(super) operator: AdminConnection<CommandKind>,
     pub(super) monitor: NodeMonitor,
-    /// Whether the status may have changed since the observer last asked for it.
+    /// True if the status may have changed since the observer last asked for it.
     pub(super) status_is_stale: bool,
     /// The parts of the status that have arrived.
     pub(super) status_text: String,
@@ -85,7 +85,7 @@ pub(super) struct HostedServer {
     pub(super) clock_error: i64,
     /// The raw log of all its processes in this run.
     pub(super) log: String,
-    /// Whether any of its processes has listened in this run.
+    /// True if any of its processes has listened in this run.
     pub(super) has_listened: bool,
     first_file: FileId,
     next_file: FileId,

@@ -44,7 +44,7 @@ pub(super) struct NodeStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ClusterView {
     pub(super) ok: bool,
-    /// Whether every slot has an owner that has not failed.
+    /// True if every slot has an owner that has not failed.
     pub(super) covered: bool,
     pub(super) members: BTreeMap<NodeId, ClusterNodesLine>,
 }

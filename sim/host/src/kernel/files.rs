@@ -113,7 +113,7 @@ pub(super) struct EpollInterest {
     pub(super) file: FileId,
     pub(super) events: u32,
     pub(super) data: u64,
-    /// Whether the descriptor is on the ready list.
+    /// True if the descriptor is on the ready list.
     pub(super) listed: bool,
 }
 

@@ -107,7 +107,7 @@ pub(crate) struct Boot<'a> {
     /// Decides the process IDs and the output of the random devices.
     pub(crate) seed: u64,
     pub(crate) files: Files,
-    /// Whether reads and writes of files count as [`Activity`]. Renames always do.
+    /// True if reads and writes of files count as [`Activity`]. Renames always do.
     pub(crate) watch_files: bool,
 }
 

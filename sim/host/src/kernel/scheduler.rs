@@ -47,7 +47,7 @@ pub(super) struct Thread {
     /// On the machine's monotonic clock.
     pub(super) deadline: u64,
     call: Syscall,
-    /// Whether its turn is over, even if it is ready again.
+    /// True if its turn is over, even if it is ready again.
     yielded: bool,
 }
 
