@@ -7,27 +7,31 @@ const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios
 
 /// A scenario of the built-in library.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct BuiltIn {
+pub struct BuiltInScenario {
     /// The name by which commands accept it.
     pub name: &'static str,
     /// The contents of its file, byte for byte, so both have the same scenario hash.
     pub json: &'static str,
 }
 
-impl BuiltIn {
+impl BuiltInScenario {
     /// Returns every built-in scenario, sorted by name.
-    pub fn all() -> impl Iterator<Item = BuiltIn> {
-        SCENARIOS.iter().map(|&(name, json)| BuiltIn { name, json })
+    pub fn all() -> impl Iterator<Item = BuiltInScenario> {
+        SCENARIOS
+            .iter()
+            .map(|&(name, json)| BuiltInScenario { name, json })
     }
 
     /// Returns the names of all built-in scenarios, sorted.
     pub fn names() -> Vec<&'static str> {
-        BuiltIn::all().map(|scenario| scenario.name).collect()
+        BuiltInScenario::all()
+            .map(|scenario| scenario.name)
+            .collect()
     }
 
     /// Looks up a scenario by its exact name.
-    pub fn find(name: &str) -> Option<BuiltIn> {
-        BuiltIn::all().find(|scenario| scenario.name == name)
+    pub fn find(name: &str) -> Option<BuiltInScenario> {
+        BuiltInScenario::all().find(|scenario| scenario.name == name)
     }
 
     /// Parses the scenario. The plan's path is the name, so printed commands work in any directory.

@@ -10,7 +10,7 @@ use rebound_sim::results::SweepReport;
 
 use super::input::{ReportInput, read_input};
 use crate::exit::Failure;
-use crate::render::report::Document;
+use crate::render::report::ReportDocument;
 
 /// The baseline options of `sweep` and `merge`.
 #[derive(Args, Clone)]
@@ -96,11 +96,11 @@ fn read_findings(path: &Path) -> Result<ReportFindings, Failure> {
 }
 
 /// Returns the findings of a run or a sweep. Any other document is an error.
-pub fn findings_of(document: &Document, path: &Path) -> Result<ReportFindings, Failure> {
+pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<ReportFindings, Failure> {
     match document {
-        Document::Run(run) => Ok((&run.report).into()),
-        Document::Sweep(report) => Ok((&**report).into()),
-        Document::SideBySide(_) | Document::Compare(_) | Document::Check(_) => {
+        ReportDocument::Run(run) => Ok((&run.report).into()),
+        ReportDocument::Sweep(report) => Ok((&**report).into()),
+        ReportDocument::SideBySide(_) | ReportDocument::Compare(_) | ReportDocument::Check(_) => {
             Err(Failure::usage(format!(
                 "{} is a report of `rebound {}`: only runs and sweeps have findings to compare",
                 path.display(),

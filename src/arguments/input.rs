@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::Path;
 
-use rebound_batch::stored::{Stored, inspect, is_checkpoint};
+use rebound_batch::stored::{CheckpointReport, inspect, is_checkpoint};
 use rebound_sim::scenario::{nearest, reword_serde_error};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -12,7 +12,7 @@ use crate::arguments::session;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
-use crate::render::report::{Document, DocumentKind};
+use crate::render::report::{ReportDocument, ReportDocumentKind};
 
 /// Rebound's other JSON formats, each with a description for error messages.
 const OTHER_SCHEMAS: [(&str, &str); 10] = [
@@ -48,7 +48,7 @@ pub enum ReportInput {
     /// A folder of scenarios to check.
     Folder,
     /// A JSON result or a checkpoint.
-    Document(Document),
+    Document(ReportDocument),
 }
 
 const MAX_BYTES: u64 = 256 << 20;
@@ -72,8 +72,8 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
     };
     let found = if is_checkpoint(path) {
         ReportInput::Document(match inspect(path, &find_scenario)? {
-            Stored::Sweep(sweep) => Document::Sweep(Box::new(sweep.report)),
-            Stored::Comparison(report) => Document::Compare(report),
+            CheckpointReport::Sweep(sweep) => ReportDocument::Sweep(Box::new(sweep.report)),
+            CheckpointReport::Comparison(report) => ReportDocument::Compare(report),
             _ => return Err(unsupported()),
         })
     } else {
@@ -159,7 +159,7 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
         None => (schema, None),
     };
-    let kind = DocumentKind::ALL.into_iter().find(|kind| {
+    let kind = ReportDocumentKind::ALL.into_iter().find(|kind| {
         kind.schema()
             .rsplit_once('/')
             .is_some_and(|(known, _)| known == stem)
@@ -195,25 +195,25 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         };
         return Err(format!("is {what}, schema {shown:?}: {EXPECTED}{hint}"));
     }
-    let names = DocumentKind::ALL.map(DocumentKind::schema);
+    let names = ReportDocumentKind::ALL.map(ReportDocumentKind::schema);
     let near =
         nearest(schema, &names).map_or(String::new(), |near| format!(" (nearest: {near:?})"));
     Err(format!("has schema {shown:?}{near}: {EXPECTED}"))
 }
 
-fn parse(bytes: &[u8], kind: DocumentKind) -> Result<Document, String> {
+fn parse(bytes: &[u8], kind: ReportDocumentKind) -> Result<ReportDocument, String> {
     Ok(match kind {
-        DocumentKind::Run => Document::Run(Box::new(RunPageData {
+        ReportDocumentKind::Run => ReportDocument::Run(Box::new(RunPageData {
             report: deserialize(bytes, kind)?,
             details: Err("only the run's report is known.".to_owned()),
             cause: None,
         })),
-        DocumentKind::Sweep => Document::Sweep(Box::new(match strip_timing(bytes) {
+        ReportDocumentKind::Sweep => ReportDocument::Sweep(Box::new(match strip_timing(bytes) {
             None => deserialize(bytes, kind)?,
             Some(bytes) => deserialize(&bytes, kind)?,
         })),
-        DocumentKind::Compare => Document::Compare(Box::new(deserialize(bytes, kind)?)),
-        DocumentKind::Check => Document::Check(Box::new(deserialize(bytes, kind)?)),
+        ReportDocumentKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
+        ReportDocumentKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
     })
 }
 
@@ -227,7 +227,7 @@ fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
     serde_json::to_vec(&report).ok()
 }
 
-fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: DocumentKind) -> Result<T, String> {
+fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: ReportDocumentKind) -> Result<T, String> {
     serde_json::from_slice(bytes).map_err(|error: serde_json::Error| {
         format!(
             "is not a valid {:?} document: {} (line {}, column {})",

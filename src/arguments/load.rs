@@ -8,7 +8,7 @@ use rebound_sim::valkey::Behaviour;
 
 use super::session;
 use crate::exit::Failure;
-use crate::library::BuiltIn;
+use crate::library::BuiltInScenario;
 
 /// The directory that is searched first for a scenario given by its bare name.
 pub const SCENARIO_DIRECTORY: &str = "scenarios";
@@ -58,7 +58,7 @@ pub enum ScenarioSource {
     /// A path that exists.
     File(PathBuf),
     /// A scenario of the built-in library.
-    BuiltIn(BuiltIn),
+    BuiltIn(BuiltInScenario),
 }
 
 impl ScenarioSource {
@@ -89,7 +89,7 @@ impl ScenarioSource {
         if let Some(file) = files.find(|file| file.exists()) {
             return Ok(ScenarioSource::File(file));
         }
-        if let Some(built_in) = argument.to_str().and_then(BuiltIn::find) {
+        if let Some(built_in) = argument.to_str().and_then(BuiltInScenario::find) {
             return Ok(ScenarioSource::BuiltIn(built_in));
         }
         if argument.exists() {
@@ -146,7 +146,7 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
         files.extend(stems.into_iter().map(|stem| (stem, *directory)));
     }
     let mut candidates: Vec<&str> = files.iter().map(|(stem, _)| stem.as_str()).collect();
-    candidates.extend(BuiltIn::names());
+    candidates.extend(BuiltInScenario::names());
     let Some(near) = nearest(stem, &candidates) else {
         return "; `rebound scenarios` lists the built-in scenarios".to_owned();
     };

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use clap::Args;
 use rebound_engine::{Duration, Time};
-use rebound_host::{Breakpoint, Selection};
+use rebound_host::{DebuggerBreakpoint, ServerBinarySelection};
 use rebound_sim::valkey::Behaviour;
 
 use super::load::behaviour_named;
@@ -100,7 +100,7 @@ impl ServerArguments {
         }
         let mut behaviours = Vec::new();
         for (number, default) in (1..).zip(&defaults) {
-            let mut selection = Selection::new(default);
+            let mut selection = ServerBinarySelection::new(default);
             selection.overrides.clone_from(&overrides);
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
             selection.logs = self.logs.as_ref().map(|logs| match defaults.len() {
@@ -108,7 +108,7 @@ impl ServerArguments {
                 _ => logs.join(format!("server-{number}")),
             });
             selection.breakpoint = (self.stop_at).map(|at| {
-                Breakpoint::new(Time::ZERO + at, move |servers| {
+                DebuggerBreakpoint::new(Time::ZERO + at, move |servers| {
                     wait_for_debugger(at, servers)
                 })
             });

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rebound_batch::files;
 use rebound_batch::verify::RunSpec;
-use rebound_serve::{Session, SessionFile, WireReport};
+use rebound_serve::{Session, SessionFile, WireTrafficReport};
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::quoted;
 
@@ -27,7 +27,7 @@ pub fn is_session(path: &Path) -> bool {
 
 /// Converts a session into a run whose replay commands name `file`. Returns `None` if the servers
 /// do not repeat their recorded replies.
-pub fn to_case(session: Session, file: &str) -> Option<(RunSpec, WireReport)> {
+pub fn to_case(session: Session, file: &str) -> Option<(RunSpec, WireTrafficReport)> {
     let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
     let (plan, wire) = session.judge(file)?;
     let case = RunSpec::new(plan, behaviour, seed);

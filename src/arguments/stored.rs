@@ -7,7 +7,7 @@ use rebound_batch::stored::ScenarioRef;
 use rebound_sim::scenario::Plan;
 
 use crate::exit::Failure;
-use crate::library::BuiltIn;
+use crate::library::BuiltInScenario;
 use crate::output::print_message;
 use crate::render::text::format::model_notice;
 
@@ -26,7 +26,7 @@ pub fn find_scenario(scenario: ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Err
         Ok(plan) => return Ok(Some(plan)),
         Err(error) => error,
     };
-    let built_in = BuiltIn::find(scenario.name).and_then(|built_in| built_in.load().ok());
+    let built_in = BuiltInScenario::find(scenario.name).and_then(|built_in| built_in.load().ok());
     let plan = built_in.filter(|plan| scenario.matches(plan));
     if plan.is_none() && !scenario.path.is_empty() {
         print_message(&format!(

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use rebound_batch::files;
 use rebound_explore::{
-    Bounds, CheckVerdict, Counterexample, EarlyStop, ExploreOptions, ExploreReport,
-    RequestedBounds, SearchLimit, browse,
+    CheckVerdict, Counterexample, EarlySearchStop, ExplorationBounds, ExploreOptions,
+    ExploreReport, RequestedBounds, SearchLimit, browse,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
@@ -164,7 +164,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
 }
 
 /// Explains why the search stopped, and estimates the cost of going deeper.
-fn describe_stop(arguments: &Arguments, stopped: EarlyStop) -> String {
+fn describe_stop(arguments: &Arguments, stopped: EarlySearchStop) -> String {
     let why = match stopped.by {
         SearchLimit::States => format!("It reached --states {}.", arguments.states),
         SearchLimit::Memory => format!("It reached --memory {}.", arguments.memory),
@@ -190,7 +190,7 @@ fn join_with_or(checks: &[&CheckVerdict]) -> String {
     }
 }
 
-fn bounds(bounds: &Bounds) -> String {
+fn bounds(bounds: &ExplorationBounds) -> String {
     let mut parts = vec![
         count(bounds.clients.into(), "client"),
         count(bounds.commands.into(), "command") + " each",

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use rebound_batch::compare::CompareReport;
-use rebound_batch::stored::{Stored, combine};
+use rebound_batch::stored::{CheckpointReport, combine};
 
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
@@ -39,8 +39,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let mut ci_report = CiReport::new("rebound merge", &arguments.files[0]);
     let outcome = match combine(&arguments.files, arguments.out.as_deref(), &find_scenario) {
         Err(error) => Err(error.into()),
-        Ok(Stored::Comparison(report)) => return print_comparison(arguments, &report, out),
-        Ok(Stored::Sweep(sweep)) => {
+        Ok(CheckpointReport::Comparison(report)) => {
+            return print_comparison(arguments, &report, out);
+        }
+        Ok(CheckpointReport::Sweep(sweep)) => {
             warn_if_other_model("the result", &sweep.report.model);
             let earlier = arguments.since.load(&sweep.report.scenario);
             earlier.and_then(|earlier| {

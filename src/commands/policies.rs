@@ -1,7 +1,7 @@
 //! `rebound policies`: lists the simulated client libraries and the sources of their parameters.
 
 use clap::Args;
-use rebound_sim::client::{PRESETS, ParameterOrigin, Preset, PresetParameter, preset};
+use rebound_sim::client::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, preset};
 use rebound_sim::scenario::no_such;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -68,8 +68,8 @@ struct ParameterEntry {
     place: Option<&'static str>,
 }
 
-impl From<&'static Preset> for PolicyEntry {
-    fn from(preset: &'static Preset) -> PolicyEntry {
+impl From<&'static ClientLibraryPreset> for PolicyEntry {
+    fn from(preset: &'static ClientLibraryPreset) -> PolicyEntry {
         PolicyEntry {
             name: preset.name,
             aliases: preset.aliases.to_vec(),
@@ -101,7 +101,7 @@ impl From<PresetParameter> for ParameterEntry {
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let chosen: Vec<&'static Preset> = match &arguments.name {
+    let chosen: Vec<&'static ClientLibraryPreset> = match &arguments.name {
         Some(name) => vec![named(name)?],
         None => PRESETS.iter().collect(),
     };
@@ -116,7 +116,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Clean)
 }
 
-fn named(name: &str) -> Result<&'static Preset, Failure> {
+fn named(name: &str) -> Result<&'static ClientLibraryPreset, Failure> {
     preset(name).ok_or_else(|| {
         let aliases = PRESETS.iter().flat_map(|preset| preset.aliases);
         let names = PRESETS.iter().map(|preset| preset.name);
@@ -126,7 +126,7 @@ fn named(name: &str) -> Result<&'static Preset, Failure> {
     })
 }
 
-fn list(out: &Output, presets: &[&Preset]) -> String {
+fn list(out: &Output, presets: &[&ClientLibraryPreset]) -> String {
     let mut text = String::new();
     for (heading, cluster) in [("For standalone servers", false), ("For clusters", true)] {
         text.push_str(&format!("{heading}:\n\n"));
@@ -148,7 +148,7 @@ fn list(out: &Output, presets: &[&Preset]) -> String {
     )
 }
 
-fn description(out: &Output, preset: &Preset) -> String {
+fn description(out: &Output, preset: &ClientLibraryPreset) -> String {
     let name = name_with_aliases(out, preset.name, preset.aliases);
     let source = match preset.release {
         Some(release) => format!("Source: {release}; {}", preset.source),
@@ -158,7 +158,7 @@ fn description(out: &Output, preset: &Preset) -> String {
     format!("{}{represents}{}", wrap(&name, ""), faint(out, &source))
 }
 
-fn detail(out: &Output, preset: &Preset) -> String {
+fn detail(out: &Output, preset: &ClientLibraryPreset) -> String {
     let mut text = description(out, preset);
     text.push('\n');
     let mut table = AlignedTable::new(2, [Left, Left]);

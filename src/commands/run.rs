@@ -14,12 +14,12 @@ use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    Figures, affected, chain, figure_rows, grouped, instant, not_judged_row, row, unvalidated_row,
-    verdict, wrapped_row,
+    SummaryFigures, affected, chain, figure_rows, grouped, instant, not_judged_row, row,
+    unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::latency;
 use crate::render::text::summary::warnings;
-use crate::render::text::summary::{Opening, ScreenLayout, paragraph};
+use crate::render::text::summary::{ScreenLayout, SummaryOpening, paragraph};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -49,12 +49,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
         let requested = arguments.run.behaviour.behaviour.as_ref();
-        let context = RunText {
+        let context = RunTextDetails {
             replay: &replay,
             next: next_command(&case, &report),
             warnings: &warnings::of_run(&case, requested, &report),
             verified: arguments.verify,
-            ..RunText::default()
+            ..RunTextDetails::default()
         };
         let text = text(out, &report, &context);
         out.text(&text)?;
@@ -149,7 +149,7 @@ fn next_command(case: &RunSpec, report: &RunReport) -> Option<String> {
 
 /// The parts of a run's text that its report does not determine.
 #[derive(Default)]
-pub struct RunText<'a> {
+pub struct RunTextDetails<'a> {
     /// The command that replays the run. It is the last line of a flagged run.
     pub replay: &'a str,
     /// The command to try next, with its heading.
@@ -165,7 +165,7 @@ pub struct RunText<'a> {
 const MAX_LINES: usize = 40;
 
 /// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
-pub fn text(out: &Output, report: &RunReport, context: &RunText<'_>) -> String {
+pub fn text(out: &Output, report: &RunReport, context: &RunTextDetails<'_>) -> String {
     let mut layout = ScreenLayout::default();
     layout.required(format!(
         "{} under {}, seed {}: {}\n",
@@ -177,7 +177,7 @@ pub fn text(out: &Output, report: &RunReport, context: &RunText<'_>) -> String {
     if !out.quiet() {
         add_body(&mut layout, out, report, context);
     } else if report.verdict == Verdict::Inconclusive {
-        let caveats = Opening::of_run(report).caveats;
+        let caveats = SummaryOpening::of_run(report).caveats;
         layout.required(
             caveats
                 .first()
@@ -191,8 +191,13 @@ pub fn text(out: &Output, report: &RunReport, context: &RunText<'_>) -> String {
     layout.fit(if out.verbose() { usize::MAX } else { MAX_LINES })
 }
 
-fn add_body(layout: &mut ScreenLayout, out: &Output, report: &RunReport, context: &RunText<'_>) {
-    let opening = Opening::of_run(report);
+fn add_body(
+    layout: &mut ScreenLayout,
+    out: &Output,
+    report: &RunReport,
+    context: &RunTextDetails<'_>,
+) {
+    let opening = SummaryOpening::of_run(report);
     layout.required(
         opening
             .paragraphs()
@@ -220,7 +225,7 @@ fn add_body(layout: &mut ScreenLayout, out: &Output, report: &RunReport, context
         layout.optional(0, warnings::text(out, warning));
     }
     layout.required("\n");
-    let figures = Figures::of_run(report);
+    let figures = SummaryFigures::of_run(report);
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::exit::{Exit, Failure};
-use crate::library::BuiltIn;
+use crate::library::BuiltInScenario;
 use crate::output::{Output, Style};
 use crate::render::text::format::wrap;
 use crate::render::text::table::AlignedTable;
@@ -134,10 +134,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Clean)
 }
 
-fn find(name: &str) -> Result<BuiltIn, Failure> {
+fn find(name: &str) -> Result<BuiltInScenario, Failure> {
     let stem = name.strip_suffix(".json").unwrap_or(name);
-    BuiltIn::find(stem).ok_or_else(|| {
-        let hint = nearest(stem, &BuiltIn::names())
+    BuiltInScenario::find(stem).ok_or_else(|| {
+        let hint = nearest(stem, &BuiltInScenario::names())
             .map_or(String::new(), |near| format!(" (nearest: {near})"));
         Failure::usage(format!(
             "no built-in scenario {}{hint}; `rebound scenarios` lists them",
@@ -148,7 +148,7 @@ fn find(name: &str) -> Result<BuiltIn, Failure> {
 
 fn list() -> Result<ScenarioList, Failure> {
     let mut scenarios = Vec::new();
-    for scenario in BuiltIn::all() {
+    for scenario in BuiltInScenario::all() {
         let plan = scenario
             .load()
             .map_err(|error| Failure::usage(error.to_string()))?;

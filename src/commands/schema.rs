@@ -6,7 +6,7 @@ use rebound_batch::compare::CompareReport;
 use rebound_batch::swarm::SwarmReport;
 use rebound_batch::{BisectReport, CauseReport, MutateReport, ShrinkReport};
 use rebound_explore::ExploreReport;
-use rebound_serve::{Addresses, SessionFile};
+use rebound_serve::{ServerAddresses, SessionFile};
 use rebound_sim::results::{CheckReport, RecordedChoices, RunReport};
 use rebound_view::{StateReport, StoryLine};
 use schemars::schema_for;
@@ -17,7 +17,7 @@ use crate::commands::conform::{ConformList, ConformReport};
 use crate::commands::policies::PolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::serve::ServeReport;
-use crate::commands::sweep::TimedReport;
+use crate::commands::sweep::TimedSweepReport;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 
@@ -85,7 +85,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match arguments.of {
         SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),
         SchemaName::Run => out.json(&schema_for!(RunReport)),
-        SchemaName::Sweep => out.json(&schema_for!(TimedReport)),
+        SchemaName::Sweep => out.json(&schema_for!(TimedSweepReport)),
         SchemaName::Swarm => out.json(&schema_for!(SwarmReport)),
         SchemaName::Compare => out.json(&schema_for!(CompareReport)),
         SchemaName::Replay => out.json(&schema_for!(StoryLine)),
@@ -105,7 +105,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Shrink => out.json(&schema_for!(ShrinkReport)),
         SchemaName::Schedule => out.json(&schema_for!(RecordedChoices)),
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),
-        SchemaName::Addresses => out.json(&schema_for!(Addresses)),
+        SchemaName::Addresses => out.json(&schema_for!(ServerAddresses)),
         SchemaName::Session => out.json(&schema_for!(SessionFile)),
     }?;
     Ok(Exit::Clean)

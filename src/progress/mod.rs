@@ -8,7 +8,7 @@ use rebound_batch::check::{CheckError, CheckProgress, CheckResults};
 use rebound_batch::compare::{CompareProgress, CompareResult};
 use rebound_batch::swarm::SwarmResult;
 use rebound_batch::{
-    CheckOptions, CompareOptions, MutateOptions, MutateProgress, MutateReport, Observer,
+    CheckOptions, CompareOptions, MutateOptions, MutateProgress, MutateReport, ProgressListener,
     ShrinkOptions, ShrinkProgress, ShrinkReport, SwarmOptions, SweepOptions, SweepProgress,
     SweepResult,
 };
@@ -140,7 +140,7 @@ impl Drop for ProgressObserver<'_> {
     }
 }
 
-impl<P: BarProgress> Observer<P> for ProgressObserver<'_> {
+impl<P: ProgressBarState> ProgressListener<P> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &P) -> ControlFlow<()> {
         progress.show(self)
     }
@@ -151,12 +151,12 @@ impl<P: BarProgress> Observer<P> for ProgressObserver<'_> {
 }
 
 /// The progress of a batch operation, as a progress bar shows it.
-trait BarProgress {
+trait ProgressBarState {
     /// Updates the bar, and breaks after Ctrl-C.
     fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()>;
 }
 
-impl BarProgress for SweepProgress {
+impl ProgressBarState for SweepProgress {
     fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
         if !observer.bar.is_hidden() {
             let seconds = self.elapsed.as_secs_f64().max(1e-9);
@@ -172,7 +172,7 @@ impl BarProgress for SweepProgress {
     }
 }
 
-impl BarProgress for ShrinkProgress {
+impl ProgressBarState for ShrinkProgress {
     fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
         if !observer.bar.is_hidden() {
             let size = self.size;
@@ -187,7 +187,7 @@ impl BarProgress for ShrinkProgress {
     }
 }
 
-impl BarProgress for ExploreProgress {
+impl ProgressBarState for ExploreProgress {
     fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
         if !observer.bar.is_hidden() {
             let bounds = self.bounds;
@@ -202,7 +202,7 @@ impl BarProgress for ExploreProgress {
     }
 }
 
-impl BarProgress for CompareProgress {
+impl ProgressBarState for CompareProgress {
     fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
         if !observer.bar.is_hidden()
             && let Some(plan) = observer.plans.get(self.scenario)
@@ -213,14 +213,14 @@ impl BarProgress for CompareProgress {
     }
 }
 
-impl BarProgress for MutateProgress {
+impl ProgressBarState for MutateProgress {
     fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
         observer.bar.set_length(self.of);
         observer.advance(0, self.tried)
     }
 }
 
-impl BarProgress for CheckProgress {
+impl ProgressBarState for CheckProgress {
     fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
         observer.bar.set_length(self.of as u64);
         for item in &self.failed {

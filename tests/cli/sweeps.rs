@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 
 use crate::commands::assert_valid;
@@ -112,7 +112,7 @@ fn seeds_give_the_same_traces_in_any_order() {
         let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
         let plan = Arc::new(rebound_sim::scenario::load(&file).expect("a scenario"));
         let behaviour = Behaviour::named(behaviour).expect("a behaviour");
-        let new = || Runner::new(Arc::clone(&plan), behaviour);
+        let new = || ScenarioRunner::new(Arc::clone(&plan), behaviour);
         let mut used = new();
         let forward: Vec<_> = seeds
             .clone()

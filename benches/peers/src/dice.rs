@@ -6,7 +6,7 @@
 
 use std::sync::LazyLock;
 
-use rebound_engine::{Chooser, Distribution, Duration, StreamId};
+use rebound_engine::{RandomChooser, Distribution, Duration, StreamId};
 
 use crate::storm::{
     LONGEST_LATENCY, MEAN_THOUGHT, ONE_LOST_IN, RETRANSMISSION, SHORTEST_LATENCY, Storm,
@@ -40,7 +40,7 @@ pub struct Dice {
 
 impl Dice {
     /// Creates the streams of the client with this number.
-    pub fn of_client(client: u32, chooser: &mut Chooser) -> Dice {
+    pub fn of_client(client: u32, chooser: &mut RandomChooser) -> Dice {
         Dice {
             thoughts: chooser.stream(format!("client/{client}/thoughts")),
             journeys: chooser.stream(format!("client/{client}/journeys")),
@@ -48,12 +48,12 @@ impl Dice {
     }
 
     /// Draws a think time.
-    pub fn thought(self, chooser: &mut Chooser) -> Duration {
+    pub fn thought(self, chooser: &mut RandomChooser) -> Duration {
         chooser.sample(self.thoughts, "think", &THOUGHT)
     }
 
     /// Draws the delay of the next request or reply.
-    pub fn journey(self, chooser: &mut Chooser) -> Journey {
+    pub fn journey(self, chooser: &mut RandomChooser) -> Journey {
         let latencies = (LONGEST_LATENCY - SHORTEST_LATENCY).as_nanos() + 1;
         let [lost, latency] =
             chooser.two_below(self.journeys, ["lost", "latency"], [ONE_LOST_IN, latencies]);
@@ -70,7 +70,7 @@ impl Dice {
 
 /// Streams with their own chooser, for clients that share no state.
 pub struct OwnDice {
-    chooser: Chooser,
+    chooser: RandomChooser,
     dice: Dice,
 }
 
@@ -78,7 +78,7 @@ impl OwnDice {
     /// Returns the streams of each client of a run.
     pub fn of_clients(storm: Storm) -> impl Iterator<Item = OwnDice> {
         (0..storm.clients).map(move |client| {
-            let mut chooser = Chooser::default();
+            let mut chooser = RandomChooser::default();
             let dice = Dice::of_client(client, &mut chooser);
             chooser.reset(storm.seed);
             OwnDice { chooser, dice }

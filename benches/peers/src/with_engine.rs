@@ -1,6 +1,6 @@
 //! The workload on `rebound-engine`: a world with small events and one random stream per client.
 
-use rebound_engine::{Agenda, Limits, Phase, Stop, TieBreak, Time, World};
+use rebound_engine::{Agenda, RunLimits, Phase, Stop, TieBreak, Time, World};
 
 use crate::dice::Dice;
 use crate::storm::{Answer, END, Node, Server, Storm};
@@ -99,7 +99,7 @@ pub fn run(storm: Storm) -> Counts {
     for id in 0..storm.clients {
         cluster.think(id, &mut agenda);
     }
-    let limits = Limits {
+    let limits = RunLimits {
         heal_at: END,
         load_until: END,
         deadline: END,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_engine::Time;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::{Runner, scenario};
+use rebound_sim::{ScenarioRunner, scenario};
 
 use crate::storm::{
     END, LONGEST_LATENCY, MEAN_THOUGHT, ONE_LOST_IN, SHORTEST_LATENCY, STEPS_DOWN, Storm,
@@ -45,7 +45,7 @@ pub fn run(storm: Storm) -> Counts {
     let text = scenario_of(storm.clients);
     let plan = scenario::parse(&text, "storm").expect("the scenario is in order");
     let behaviour = Behaviour::named("8.0.0-rc1").expect("a known behaviour");
-    let report = Runner::new(Arc::new(plan), behaviour).run(storm.seed, &mut NoTrace);
+    let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(storm.seed, &mut NoTrace);
     let (served, redirects) = (report.commands.served, report.hops.total);
     Counts {
         thoughts: report.commands.issued,

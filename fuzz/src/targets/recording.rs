@@ -1,7 +1,7 @@
 //! The `recording` target: parses recordings of real servers, compacts them and compares them with
 //! the model.
 
-use rebound_conform::recording::{LineEvent, RecordedLine};
+use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
 use rebound_conform::{cluster, compact, compare_recording, parse, sentinels};
 use rebound_sim::valkey::Behaviour;
 
@@ -34,9 +34,10 @@ fn body(text: &str) {
 
 /// Compares a recording with the model. Comparisons that usually run hundreds of seeds run only
 /// one, since all seeds share the scenario.
-fn compare(lines: &[RecordedLine]) -> Result<(), String> {
+fn compare(lines: &[RecordingFileLine]) -> Result<(), String> {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
-    let has_sentinels = |line: &RecordedLine| matches!(line.event, LineEvent::Sentinels { .. });
+    let has_sentinels =
+        |line: &RecordingFileLine| matches!(line.event, RecordedEvent::Sentinels { .. });
     let compared = if lines.iter().any(has_sentinels) {
         sentinels::histories(lines, behaviour, 0..1, |_| ()).map(drop)
     } else if cluster::has_topology(lines) {

@@ -4,10 +4,12 @@
 use std::sync::{Arc, LazyLock};
 
 use rebound_generate::Draw;
-use rebound_serve::{ClientAction, EndReason, RequestReader, Session, SessionConfig, SessionStep};
+use rebound_serve::{
+    ClientAction, RequestReader, Session, SessionConfig, SessionEndReason, SessionStep,
+};
 use rebound_sim::scenario::{Plan, behaviour_named, parse};
 use rebound_sim::trace::Record;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use rebound_view::{RunState, Story, StoryFilter};
 use serde_json::json;
 
@@ -142,7 +144,7 @@ pub(super) fn session(text: &str) -> Session {
     let at_ns = *draw.entry(&[40_000_000, 300_000_000]);
     steps.push(SessionStep {
         at_ns,
-        action: ClientAction::End(EndReason::Stopped),
+        action: ClientAction::End(SessionEndReason::Stopped),
     });
     steps.sort_by_key(|step| step.at_ns);
     let behaviour =
@@ -163,7 +165,7 @@ pub(super) fn replays_identically(session: Session) -> bool {
     };
     let (mut run, mut story) = (RunState::new(&plan, behaviour), Story::default());
     let mut records: Vec<Record> = Vec::new();
-    Runner::new(plan, behaviour).run(seed, &mut records);
+    ScenarioRunner::new(plan, behaviour).run(seed, &mut records);
     let filter = StoryFilter::all();
     for record in &records {
         run.observe(record);

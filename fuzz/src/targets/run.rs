@@ -3,8 +3,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use rebound_engine::{Fallback, Schedule};
-use rebound_sim::Runner;
+use rebound_engine::{ReplayFallback, Schedule};
+use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_view::{RunState, Story, StoryFilter};
@@ -32,7 +32,7 @@ fn body(text: &str) {
     let Some(plan) = small_plan(text) else {
         return;
     };
-    let mut runner = Runner::new(Arc::clone(&plan), plan.behaviour);
+    let mut runner = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour);
     runner.run(1, &mut StorySink::new(&plan, text.len().is_multiple_of(8)));
     let (report, decided) = runner.record(2, &mut NoTrace);
     let schedule: Schedule = decided.into_iter().collect();
@@ -101,8 +101,8 @@ pub(super) fn foreign_plans() -> &'static [Arc<Plan>] {
 
 /// Runs a scenario from a schedule, once with each fallback for choices that it lacks.
 pub(super) fn follow(schedule: &Schedule, plan: &Arc<Plan>) {
-    let mut runner = Runner::new(Arc::clone(plan), plan.behaviour);
-    for unnamed in [Fallback::Calm, Fallback::Seeded] {
+    let mut runner = ScenarioRunner::new(Arc::clone(plan), plan.behaviour);
+    for unnamed in [ReplayFallback::Calm, ReplayFallback::Seeded] {
         runner.follow_or(1, schedule, unnamed, &mut NoTrace);
     }
 }

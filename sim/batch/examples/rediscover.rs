@@ -11,11 +11,11 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use rebound_batch::available_threads;
-use rebound_batch::rediscover::{Hazard, SearchBenchmark, SearchTarget, median, rediscover};
-use rebound_batch::swarm::Guide;
+use rebound_batch::rediscover::{FindingHazard, SearchBenchmark, SearchTarget, median, rediscover};
+use rebound_batch::swarm::FaultSearchStrategy;
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, behaviour_named, load};
-use rebound_sim::valkey::Defect;
+use rebound_sim::valkey::InjectedDefect;
 use serde::{Deserialize, Serialize};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -27,7 +27,11 @@ const STANDALONE: Ground = ("anything", 2_000);
 const CLUSTER: Ground = ("anything-cluster", 1_000);
 const SENTINEL: Ground = ("anything-sentinel", 1_000);
 
-const GUIDES: [Guide; 3] = [Guide::Nothing, Guide::Moments, Guide::Coverage];
+const GUIDES: [FaultSearchStrategy; 3] = [
+    FaultSearchStrategy::Nothing,
+    FaultSearchStrategy::Moments,
+    FaultSearchStrategy::Coverage,
+];
 const STARTS: usize = 20;
 /// The number of seeds of a search that `--check` repeats.
 const CHECKED: u64 = 20;
@@ -93,9 +97,9 @@ impl Wanted {
     /// Returns every defect, and every finding of the library's scenarios.
     fn all() -> Result<Wanted> {
         let mut wanted = Wanted::default();
-        for defect in Defect::ALL {
+        for defect in InjectedDefect::ALL {
             // Cluster defects come last in the enum.
-            let ground = if defect < Defect::SecondVote {
+            let ground = if defect < InjectedDefect::SecondVote {
                 STANDALONE
             } else {
                 CLUSTER
@@ -131,7 +135,7 @@ impl Wanted {
             (None, Some(_)) => SENTINEL,
             (None, None) => STANDALONE,
         };
-        let known = SearchTarget::Hazard(Hazard::of(&plan, check, cause));
+        let known = SearchTarget::Hazard(FindingHazard::of(&plan, check, cause));
         let row = self.row(ground, behaviour, known, &format!("{check}, {cause}"))?;
         row.scenarios.push(name.to_owned());
         Ok(())

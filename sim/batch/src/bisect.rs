@@ -6,7 +6,7 @@ use rebound_sim::results::{CheckId, FindingSignature, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{BEHAVIOURS, Behaviour, BehaviourRule, Remedies, Remedy};
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -111,8 +111,8 @@ impl BisectReport {
 /// # Errors
 /// If the model panics.
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
-    let runner = || Runner::new(Arc::clone(&options.plan), options.behaviour);
-    let own = |runner: &mut Runner, seed| {
+    let runner = || ScenarioRunner::new(Arc::clone(&options.plan), options.behaviour);
+    let own = |runner: &mut ScenarioRunner, seed| {
         catch_run_panic(&options.plan, options.behaviour, seed, || {
             runner.run(seed, &mut NoTrace)
         })
@@ -172,7 +172,7 @@ impl Bisection<'_> {
     fn try_all(&self, behaviours: &[&'static Behaviour]) -> Result<Vec<BehaviourRuns>, Error> {
         let plan = &self.options.plan;
         let work = |(): &mut (), behaviour: &&'static Behaviour| {
-            let mut runner = Runner::new(Arc::clone(plan), behaviour);
+            let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
             let seeds = self.options.seeds.0.clone();
             let reports = seeds.map(|seed| {
                 catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))

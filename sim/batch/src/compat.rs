@@ -1,6 +1,7 @@
 //! Former names of public items.
 
 pub mod root {
+    pub use crate::{MergedCheckpoints as Merged, ProgressListener as Observer};
     pub use crate::{SweepResult as Swept, baseline as across, panics as guard};
 }
 
@@ -26,12 +27,13 @@ pub mod cause {
 
 pub mod check {
     pub use crate::check::{
-        CheckResults as Checks, CheckTask as Item, FileLocation as Location,
-        FileProblem as Mistake, TaskResult as Judged, TaskSubject as What,
+        CheckResults as Checks, CheckTask as Item, CheckTaskResult as Judged,
+        CheckTaskSubject as What, FileLocation as Location, FileProblem as Mistake,
     };
 }
 
 pub mod compare {
+    pub use crate::compare::DistributionSummary as Spread;
     pub use crate::compare::{
         BinnedActivity as Course, CheckFindings as CheckFound, CompareResult as Compared,
         MeanDifference as Difference, MetricUnit as Unit, MetricsSink as Measures,
@@ -50,10 +52,12 @@ pub mod panics {
 }
 
 pub mod pool {
+    pub use crate::pool::JobResultCollector as Collector;
     pub use crate::pool::{JobOutcome as Outcome, ResultOrder as Order, StopFlag as Stop};
 }
 
 pub mod rediscover {
+    pub use crate::rediscover::FindingHazard as Hazard;
     pub use crate::rediscover::{SearchBenchmark as Quarry, SearchTarget as Known};
 }
 
@@ -62,6 +66,7 @@ pub mod shrink {
 }
 
 pub mod swarm {
+    pub use crate::swarm::{FaultSearchStrategy as Guide, UncoveredEvents as Unvisited};
     pub use crate::swarm::{SwarmFinding as Find, SwarmResult as Swarmed, TriggerSet as Way};
 }
 

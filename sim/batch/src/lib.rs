@@ -2,7 +2,7 @@
 //! fault search, and the analysis of findings.
 //!
 //! Each job, such as [`sweep()`], [`compare()`] or [`check()`], is a function that takes options
-//! and an [`Observer`], and returns its result or an [`Error`]. Jobs run on a [`pool`] of threads,
+//! and an [`ProgressListener`], and returns its result or an [`Error`]. Jobs run on a [`pool`] of threads,
 //! each with its own simulated world. Results depend on neither the number of threads nor the wall
 //! clock, which only decides when progress is reported, when a checkpoint is written, and when a
 //! time limit is reached.
@@ -54,9 +54,9 @@ pub use cause::{CauseReport, cause};
 pub use check::{CheckOptions, check};
 pub use compare::{CompareOptions, compare};
 pub use error::Error;
-pub use merge::{Merged, merge};
+pub use merge::{MergedCheckpoints, merge};
 pub use mutate::{MutateOptions, MutateProgress, MutateReport, mutate};
-pub use observer::Observer;
+pub use observer::ProgressListener;
 pub use pool::available_threads;
 pub use seeds::Seeds;
 pub use shard::Shard;

@@ -7,12 +7,12 @@ use rebound_sim::results::SweepReport;
 use crate::compare::CompareReport;
 use crate::error::Error;
 
-use crate::stored::{Stored, combine};
+use crate::stored::{CheckpointReport, combine};
 use crate::sweep::SweepOptions;
 
 /// The result of [`merge`].
 #[derive(Debug)]
-pub enum Merged {
+pub enum MergedCheckpoints {
     /// A sweep: the options that would give its report, and the report.
     Sweep(Box<SweepOptions>, Box<SweepReport>),
     /// A comparison.
@@ -24,10 +24,10 @@ pub enum Merged {
 ///
 /// # Errors
 /// As [`combine`], and if a scenario file is missing or has changed.
-pub fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<Merged, Error> {
+pub fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<MergedCheckpoints, Error> {
     match combine(files, out, &|scenario| scenario.load().map(Some))? {
-        Stored::Comparison(report) => Ok(Merged::Comparison(report)),
-        Stored::Sweep(sweep) => {
+        CheckpointReport::Comparison(report) => Ok(MergedCheckpoints::Comparison(report)),
+        CheckpointReport::Sweep(sweep) => {
             let plan = sweep.plan.expect("the lookup gives a plan or fails");
             let options = SweepOptions {
                 behaviour: sweep.behaviour,
@@ -35,7 +35,10 @@ pub fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<Merged, Error> {
                 detail: sweep.detail,
                 ..SweepOptions::new(plan, sweep.seeds)
             };
-            Ok(Merged::Sweep(Box::new(options), Box::new(sweep.report)))
+            Ok(MergedCheckpoints::Sweep(
+                Box::new(options),
+                Box::new(sweep.report),
+            ))
         }
     }
 }

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 /// A receiver of progress reports and warnings, called on the thread that started the job. `()`
 /// ignores both.
-pub trait Observer<P> {
+pub trait ProgressListener<P> {
     /// Reports progress before the first run and then several times a second. Returning `Break`
     /// stops the job after the runs in progress. Finished runs still count, and the checkpoint is
     /// saved.
@@ -14,7 +14,7 @@ pub trait Observer<P> {
     fn warn(&mut self, message: &str);
 }
 
-impl<P> Observer<P> for () {
+impl<P> ProgressListener<P> for () {
     fn progress(&mut self, _: &P) -> ControlFlow<()> {
         ControlFlow::Continue(())
     }

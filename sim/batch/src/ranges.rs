@@ -9,9 +9,10 @@ use crate::seeds::Seeds;
 /// Sorted ranges that neither overlap nor touch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct Ranges(Vec<Seeds>);
+#[serde(rename = "Ranges")]
+pub(crate) struct SeedRangeSet(Vec<Seeds>);
 
-impl Ranges {
+impl SeedRangeSet {
     /// Adds a range, coalescing it with those that it overlaps or touches.
     pub fn add(&mut self, range: Range<u64>) {
         if range.is_empty() {
@@ -72,7 +73,7 @@ mod tests {
         for a in &all {
             for b in &all {
                 for c in &all {
-                    let mut ranges = Ranges::default();
+                    let mut ranges = SeedRangeSet::default();
                     let mut plain = std::collections::BTreeSet::new();
                     for range in [a, b, c] {
                         ranges.add(range.clone());

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_engine::{Schedule, StreamValues};
+use rebound_engine::{RandomStreamValues, Schedule};
 use rebound_sim::results::{RecordedChoices, Regressions};
 use rebound_sim::scenario::quoted;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -33,7 +33,8 @@ pub struct LoadedSchedule {
 
 /// The fields that identify a file's format.
 #[derive(Deserialize)]
-struct Format {
+#[serde(rename = "Format")]
+struct ScheduleFileHeader {
     schema: Option<String>,
     streams: Option<IgnoredAny>,
 }
@@ -61,7 +62,7 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
     };
     // A pipe cannot be read a second time.
     let format = path.is_file().then(|| files::read_json(path, EXPECTED));
-    let Some(Ok(Format { schema, streams })) = format else {
+    let Some(Ok(ScheduleFileHeader { schema, streams })) = format else {
         return Err(error.into());
     };
     let (choices, unconverted) = match (schema.as_deref(), streams) {
@@ -124,7 +125,7 @@ fn convert(
         streams.extend(interpret(name, values).map(|values| (name.clone(), values)));
     }
     let (schedule, used) = catch_run_panic(&case.plan, case.behaviour, case.seed, || {
-        Runner::new(Arc::clone(&case.plan), case.behaviour).import(case.seed, streams)
+        ScenarioRunner::new(Arc::clone(&case.plan), case.behaviour).import(case.seed, streams)
     })?;
     let has_values = positional.streams.values().any(|texts| !texts.is_empty());
     if has_values && used.values().all(|used| *used == 0) {
@@ -143,13 +144,13 @@ fn convert(
 
 /// Returns the meaning that d236899 gave to the values of a stream. Returns `None` for Sentinel
 /// and cluster bus streams, on which the current model asks different questions.
-fn interpret(stream: &str, values: Vec<u64>) -> Option<StreamValues> {
+fn interpret(stream: &str, values: Vec<u64>) -> Option<RandomStreamValues> {
     let (kind, _) = stream.split_once('/')?;
     let (_, purpose) = stream.rsplit_once('/')?;
     match (kind, purpose) {
-        ("net", _) | ("client", "workload") => Some(StreamValues::Draws(values)),
+        ("net", _) | ("client", "workload") => Some(RandomStreamValues::Draws(values)),
         ("client", "arrival" | "policy") | ("node", "phase") | ("fault", _) | ("engine", "tie") => {
-            Some(StreamValues::Offsets(values))
+            Some(RandomStreamValues::Offsets(values))
         }
         (_, _) => None,
     }

@@ -10,7 +10,7 @@ use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
 pub use crate::checkpoint::ScenarioRef;
-use crate::checkpoint::{Checkpoint, CheckpointFile, Header, SavedWork};
+use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
 use crate::compare::{CompareReport, SavedComparisons};
 use crate::error::Error;
 use crate::files;
@@ -22,7 +22,7 @@ const EXPECTED: &str = "the result of a sweep or a comparison (--resume)";
 /// The report of one or more checkpoints.
 #[derive(Debug)]
 #[non_exhaustive]
-pub enum Stored {
+pub enum CheckpointReport {
     /// A sweep.
     Sweep(Box<StoredSweep>),
     /// A comparison.
@@ -52,7 +52,7 @@ pub type FindScenario<'a> = &'a dyn Fn(ScenarioRef<'_>) -> Result<Option<Arc<Pla
 /// Returns whether `path` is a regular file with the schema of a checkpoint.
 pub fn is_checkpoint(path: &Path) -> bool {
     path.is_file()
-        && files::read_json::<Header>(path, EXPECTED)
+        && files::read_json::<CheckpointHeader>(path, EXPECTED)
             .is_ok_and(|header| [SavedSweep::KIND, SavedComparisons::KIND].contains(&header.kind()))
 }
 
@@ -60,7 +60,7 @@ pub fn is_checkpoint(path: &Path) -> bool {
 ///
 /// # Errors
 /// If the file is not a checkpoint or is damaged, or `find` fails.
-pub fn inspect(path: &Path, find: FindScenario<'_>) -> Result<Stored, Error> {
+pub fn inspect(path: &Path, find: FindScenario<'_>) -> Result<CheckpointReport, Error> {
     let file = CheckpointFile::to_report(path);
     if is_sweep(path)? {
         return report_sweep(&file.load()?, find);
@@ -82,7 +82,7 @@ pub fn combine(
     files: &[PathBuf],
     out: Option<&Path>,
     find: FindScenario<'_>,
-) -> Result<Stored, Error> {
+) -> Result<CheckpointReport, Error> {
     let Some(first) = files.first() else {
         return Err(Error::Input("expected results to merge".to_owned()));
     };
@@ -96,11 +96,11 @@ pub fn combine(
     }
 }
 
-fn merge_and_report<T: SavedWork>(
+fn merge_and_report<T: CheckpointedJobState>(
     files: &[PathBuf],
     out: Option<&Path>,
-    report: impl FnOnce(&Checkpoint<T>) -> Result<Stored, Error>,
-) -> Result<Stored, Error> {
+    report: impl FnOnce(&Checkpoint<T>) -> Result<CheckpointReport, Error>,
+) -> Result<CheckpointReport, Error> {
     let sum = Checkpoint::merge(files)?;
     // The report can still fail, and then `out` must stay as it was.
     let stored = report(&sum)?;
@@ -108,11 +108,14 @@ fn merge_and_report<T: SavedWork>(
     Ok(stored)
 }
 
-fn report_sweep(saved: &Checkpoint<SavedSweep>, find: FindScenario<'_>) -> Result<Stored, Error> {
+fn report_sweep(
+    saved: &Checkpoint<SavedSweep>,
+    find: FindScenario<'_>,
+) -> Result<CheckpointReport, Error> {
     let (file, state) = (&saved.file, &saved.state);
     let behaviour = Behaviour::of_results(&state.behaviour).map_err(|why| file.refusal(&why))?;
     let plan = find(state.scenario()).map_err(|error| file.refusal(&error.to_string()))?;
-    Ok(Stored::Sweep(Box::new(StoredSweep {
+    Ok(CheckpointReport::Sweep(Box::new(StoredSweep {
         report: state.report(&saved.origin.model, behaviour, plan.as_deref()),
         plan,
         behaviour,
@@ -125,7 +128,7 @@ fn report_sweep(saved: &Checkpoint<SavedSweep>, find: FindScenario<'_>) -> Resul
 fn report_comparison(
     saved: &Checkpoint<SavedComparisons>,
     find: FindScenario<'_>,
-) -> Result<Stored, Error> {
+) -> Result<CheckpointReport, Error> {
     let (file, state) = (&saved.file, &saved.state);
     let behaviours = state
         .behaviours
@@ -138,12 +141,12 @@ fn report_comparison(
     let plans = plans.map_err(|error| file.refusal(&error.to_string()))?;
     let plans = plans.iter().map(Option::as_deref);
     let report = state.report(&saved.origin.model, &behaviours, plans);
-    Ok(Stored::Comparison(Box::new(report)))
+    Ok(CheckpointReport::Comparison(Box::new(report)))
 }
 
 /// Tells the checkpoint of a sweep from that of a comparison, and refuses any other file.
 fn is_sweep(path: &Path) -> Result<bool, Error> {
-    let header: Header = files::read_json(path, EXPECTED)?;
+    let header: CheckpointHeader = files::read_json(path, EXPECTED)?;
     match header.kind() {
         SavedSweep::KIND => Ok(true),
         SavedComparisons::KIND => Ok(false),

@@ -5,10 +5,10 @@ use std::thread;
 
 use rebound_engine::{RecordedChoice, Schedule};
 use rebound_sim::results::{CheckId, RecordedChoices, RunReport};
-use rebound_sim::scenario::{Names, Plan, replay_command};
+use rebound_sim::scenario::{DisplayNames, Plan, replay_command};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use rebound_view::{RunState, Story, StoryFilter};
 
 use crate::error::Error;
@@ -51,7 +51,7 @@ impl RunSpec {
     /// If the model panics, or no choice of the schedule applies to the run.
     pub fn run(&self, sink: &mut dyn Sink) -> Result<RunReport, Error> {
         let report = catch_run_panic(&self.plan, self.behaviour, self.seed, || {
-            let mut runner = Runner::new(Arc::clone(&self.plan), self.behaviour);
+            let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
             match &self.schedule {
                 Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
                 None => runner.run(self.seed, sink),
@@ -100,7 +100,7 @@ impl RunSpec {
         sink: &mut dyn Sink,
     ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
         catch_run_panic(&self.plan, self.behaviour, self.seed, || {
-            let mut runner = Runner::new(Arc::clone(&self.plan), self.behaviour);
+            let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
             runner.record(self.seed, sink)
         })
     }
@@ -203,8 +203,8 @@ impl RunSpec {
     }
 
     /// Returns the names of the run's hosts.
-    pub fn names(&self) -> Names<'_> {
-        Names::new(&self.plan)
+    pub fn names(&self) -> DisplayNames<'_> {
+        DisplayNames::new(&self.plan)
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use rebound_batch::compare::{BehaviourColumn, Comparison, MetricsSink};
 use rebound_engine::Schedule;
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{self, Plan};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -49,9 +49,9 @@ fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourColumn
     let plan = plan(name);
     let behaviours: Vec<_> = behaviours.iter().copied().map(behaviour).collect();
     let mut comparison = Comparison::new(&behaviours);
-    let mut runners: Vec<Runner> = behaviours
+    let mut runners: Vec<ScenarioRunner> = behaviours
         .iter()
-        .map(|behaviour| Runner::new(plan.clone(), behaviour))
+        .map(|behaviour| ScenarioRunner::new(plan.clone(), behaviour))
         .collect();
     for seed in 0..12 {
         let runs: Vec<_> = runners
@@ -83,7 +83,8 @@ fn every_behaviour_gets_the_same_random_choices() {
     for name in ["handover-slow", "handover-lossy", "swarm"] {
         let plan = plan(name);
         let record = |name: &str| -> Schedule {
-            let (_, choices) = Runner::new(plan.clone(), behaviour(name)).record(5, &mut NoTrace);
+            let (_, choices) =
+                ScenarioRunner::new(plan.clone(), behaviour(name)).record(5, &mut NoTrace);
             choices.into_iter().collect()
         };
         let first = record(BEHAVIOURS[0]);

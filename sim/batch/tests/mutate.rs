@@ -4,9 +4,9 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_batch::mutate::{MutantOutcome, ScenarioMutants};
-use rebound_batch::{Error, MutateOptions, MutateProgress, Observer, Seeds, mutate};
+use rebound_batch::{Error, MutateOptions, MutateProgress, ProgressListener, Seeds, mutate};
 use rebound_sim::scenario::{Plan, parse};
-use rebound_sim::valkey::Defect;
+use rebound_sim::valkey::InjectedDefect;
 
 /// Returns a scenario with a briefly delayed failover and this expectation.
 fn plan(expect: &str) -> Arc<Plan> {
@@ -27,7 +27,7 @@ fn plan(expect: &str) -> Arc<Plan> {
     Arc::new(parse(&text, "small.json").unwrap_or_else(|error| panic!("{error}")))
 }
 
-fn options(expect: &str, defects: &[Defect], threads: usize) -> MutateOptions {
+fn options(expect: &str, defects: &[InjectedDefect], threads: usize) -> MutateOptions {
     MutateOptions {
         plans: vec![plan(expect)],
         behaviour: None,
@@ -37,7 +37,7 @@ fn options(expect: &str, defects: &[Defect], threads: usize) -> MutateOptions {
     }
 }
 
-fn tried(expect: &str, defects: &[Defect], threads: usize) -> ScenarioMutants {
+fn tried(expect: &str, defects: &[InjectedDefect], threads: usize) -> ScenarioMutants {
     let report = mutate(&options(expect, defects, threads), &mut ());
     let mut scenarios = report.unwrap_or_else(|error| panic!("{error}")).scenarios;
     scenarios.remove(0)
@@ -47,8 +47,8 @@ const CLEAN: &str = r#"{"verdict": "clean", "max_chain": 1}"#;
 
 #[test]
 fn each_is_judged_alone_on_any_number_of_threads() {
-    let together = tried(CLEAN, &Defect::ALL, 1);
-    assert_eq!(together, tried(CLEAN, &Defect::ALL, 4));
+    let together = tried(CLEAN, &InjectedDefect::ALL, 1);
+    assert_eq!(together, tried(CLEAN, &InjectedDefect::ALL, 4));
     for outcome in [
         MutantOutcome::Noticed,
         MutantOutcome::Unseen,
@@ -56,7 +56,7 @@ fn each_is_judged_alone_on_any_number_of_threads() {
     ] {
         assert!(together.with(outcome).count() > 3, "{outcome:?}");
     }
-    for (place, defect) in Defect::ALL.into_iter().enumerate().step_by(7) {
+    for (place, defect) in InjectedDefect::ALL.into_iter().enumerate().step_by(7) {
         let alone = tried(CLEAN, &[defect], 1);
         assert_eq!(alone.broken, together.broken[place..=place]);
     }
@@ -71,11 +71,15 @@ fn the_expectation_decides_detection() {
         ("", MutantOutcome::Noticed),
         (anything, MutantOutcome::Unseen),
     ] {
-        let scenario = tried(expect, &[Defect::NeverPromoted], 1);
+        let scenario = tried(expect, &[InjectedDefect::NeverPromoted], 1);
         assert_eq!(scenario.unexpected, None);
         assert_eq!(scenario.broken[0].outcome, outcome, "{expect}");
     }
-    let wrong = tried(r#"{"verdict": "flagged"}"#, &[Defect::NeverPromoted], 1);
+    let wrong = tried(
+        r#"{"verdict": "flagged"}"#,
+        &[InjectedDefect::NeverPromoted],
+        1,
+    );
     assert_eq!(
         wrong.unexpected.as_deref(),
         Some("0 of 3 runs flagged, longest chain 1")
@@ -85,7 +89,7 @@ fn the_expectation_decides_detection() {
 
 struct Impatient;
 
-impl Observer<MutateProgress> for Impatient {
+impl ProgressListener<MutateProgress> for Impatient {
     fn progress(&mut self, _: &MutateProgress) -> ControlFlow<()> {
         ControlFlow::Break(())
     }
@@ -95,6 +99,6 @@ impl Observer<MutateProgress> for Impatient {
 
 #[test]
 fn it_can_be_stopped() {
-    let options = options(CLEAN, &Defect::ALL, 1);
+    let options = options(CLEAN, &InjectedDefect::ALL, 1);
     assert_eq!(mutate(&options, &mut Impatient), Err(Error::Stopped));
 }

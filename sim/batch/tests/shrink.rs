@@ -7,7 +7,8 @@ use std::sync::Arc;
 use rebound_batch::shrink::RunSize;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{
-    CauseReport, Error, Observer, ShrinkOptions, ShrinkProgress, ShrinkReport, cause, shrink,
+    CauseReport, Error, ProgressListener, ShrinkOptions, ShrinkProgress, ShrinkReport, cause,
+    shrink,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{behaviour_named, parse};
@@ -89,7 +90,7 @@ fn faults_of_a_seed_become_steps_that_surely_happen() {
 /// An observer that stops after this many progress reports.
 struct Impatient(u64);
 
-impl Observer<ShrinkProgress> for Impatient {
+impl ProgressListener<ShrinkProgress> for Impatient {
     fn progress(&mut self, _: &ShrinkProgress) -> ControlFlow<()> {
         match self.0.checked_sub(1) {
             None => ControlFlow::Break(()),

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use rebound_batch::compare::{CompareOutcome, CompareProgress};
 use rebound_batch::{
-    CheckOptions, CompareOptions, Error, Observer, SweepOptions, SweepProgress, check, compare,
-    sweep,
+    CheckOptions, CompareOptions, Error, ProgressListener, SweepOptions, SweepProgress, check,
+    compare, sweep,
 };
 use rebound_sim::scenario::{Plan, load};
 use rebound_sim::valkey::Behaviour;
@@ -25,7 +25,7 @@ fn stop_if(done: bool) -> ControlFlow<()> {
     }
 }
 
-impl Observer<SweepProgress> for Impatient {
+impl ProgressListener<SweepProgress> for Impatient {
     fn progress(&mut self, progress: &SweepProgress) -> ControlFlow<()> {
         stop_if(progress.seeds > 0)
     }
@@ -35,7 +35,7 @@ impl Observer<SweepProgress> for Impatient {
     }
 }
 
-impl Observer<CompareProgress> for Impatient {
+impl ProgressListener<CompareProgress> for Impatient {
     fn progress(&mut self, progress: &CompareProgress) -> ControlFlow<()> {
         stop_if(progress.runs > 0)
     }

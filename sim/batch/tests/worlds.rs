@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use rebound_batch::{Seeds, SweepOptions, sweep};
 use rebound_generate::scenario;
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::{NoTrace, Record};
@@ -35,8 +35,8 @@ fn plan(seed: u64) -> Arc<Plan> {
     Arc::new(parse(&text, &format!("random-{seed}.json")).unwrap_or_else(|error| panic!("{error}")))
 }
 
-fn fresh(plan: &Arc<Plan>) -> Runner {
-    Runner::new(Arc::clone(plan), plan.behaviour)
+fn fresh(plan: &Arc<Plan>) -> ScenarioRunner {
+    ScenarioRunner::new(Arc::clone(plan), plan.behaviour)
 }
 
 /// A counter of report comparisons.

@@ -20,6 +20,10 @@ pub mod root {
     pub use crate::RefreshTrigger as Trouble;
     pub use crate::SelfRedirectAction as OwnAddress;
     pub use crate::WaitReason as Waits;
+    pub use crate::{
+        ClientLibraryPreset as Preset, CommandMix as Mix, InitialTargetNode as SendTo,
+        WorkloadPace as Pace,
+    };
 }
 
 impl Client {

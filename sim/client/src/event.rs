@@ -2,8 +2,8 @@
 
 use rebound_engine::{Duration, hashed};
 use rebound_server::valkey::{
-    Addr, CommandKind, Elements, Epoch, ErrorKind, MessageId, NodeId, RedirectKind,
-    ReplicationStatus, Value, WriteId,
+    Addr, CommandKind, Epoch, ErrorKind, MessageId, NodeId, RedirectKind, ReplicationStatus,
+    ReplyValuesRef, Value, WriteId,
 };
 
 /// The outcome of a command.
@@ -106,7 +106,7 @@ pub enum ReadResult {
     /// A key's value: the current one for `GET`, the new one for `INCR`.
     Value(Value),
     /// The values of several keys. Each is also reported as a [`ClientEvent::Element`].
-    Elements(Elements),
+    Elements(ReplyValuesRef),
 }
 
 /// A trace event of a client.

@@ -2,9 +2,11 @@
 //! generator.
 
 use crate::event::ClientEvent;
-use rebound_engine::{Chooser, StreamId, StreamName, Time, hashed};
+use rebound_engine::{RandomChooser, StreamId, StreamName, Time, hashed};
 use rebound_net::{CloseReason, ConnectFailure};
-use rebound_server::valkey::{Addr, AddressBook, Reply, Request, Tag, Topologies, WriteId};
+use rebound_server::valkey::{
+    Addr, AddressBook, ClusterSlotsReplies, Reply, Request, RequestTag, WriteId,
+};
 
 /// A client's index in its scenario.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -29,7 +31,7 @@ pub enum Input {
     /// A connection attempt failed; the slot is free.
     ConnectFailed(ConnSlot, ConnectFailure),
     /// A reply, with the tag of its request.
-    Reply(ConnSlot, Tag, Reply),
+    Reply(ConnSlot, RequestTag, Reply),
     /// A connection has closed; the slot is free.
     Closed(ConnSlot, CloseReason),
     /// The client must issue no new commands. Open commands continue.
@@ -57,7 +59,7 @@ pub struct Context<'a> {
     /// The current virtual time.
     pub now: Time,
     /// The source of random choices.
-    pub chooser: &'a mut Chooser,
+    pub chooser: &'a mut RandomChooser,
     /// The random stream for the application's commands and think times.
     pub workload_stream: StreamId,
     /// The random stream for the library's jitter.
@@ -67,7 +69,7 @@ pub struct Context<'a> {
     /// The addresses of all nodes.
     pub addresses: &'a AddressBook,
     /// The interned replies to `CLUSTER SLOTS`.
-    pub topologies: &'a Topologies,
+    pub topologies: &'a ClusterSlotsReplies,
     /// The output: effects in the order in which they must be performed.
     pub effects: &'a mut Vec<Effect>,
 }
@@ -84,7 +86,7 @@ pub struct ClientStreams {
 
 impl ClientStreams {
     /// Registers the streams of the client called `name`.
-    pub fn new(name: &str, chooser: &mut Chooser) -> ClientStreams {
+    pub fn new(name: &str, chooser: &mut RandomChooser) -> ClientStreams {
         let mut stream = |what| chooser.stream(StreamName::new("client", name, what));
         ClientStreams {
             workload: stream("workload"),
@@ -94,7 +96,7 @@ impl ClientStreams {
     }
 
     /// Draws the client's start time from the given interval.
-    pub fn arrival(&self, (earliest, latest): (Time, Time), chooser: &mut Chooser) -> Time {
+    pub fn arrival(&self, (earliest, latest): (Time, Time), chooser: &mut RandomChooser) -> Time {
         chooser.time(self.arrival, "arrival", earliest, latest)
     }
 }

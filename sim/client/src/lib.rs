@@ -1,6 +1,6 @@
 //! Valkey clients as pure state machines: an application together with its client library.
 //!
-//! A [`Policy`] describes a library, and a [`Preset`] is the policy of a real one. A [`Workload`]
+//! A [`Policy`] describes a library, and a [`ClientLibraryPreset`] is the policy of a real one. A [`Workload`]
 //! describes the application. [`ClientSpec`] validates the pair. A [`Client`] runs it, turning each
 //! [`Input`] into [`Effect`]s and [`ClientEvent`]s.
 
@@ -25,10 +25,10 @@ pub use machine::PrefetchDepth;
 pub use machine::{Client, PendingCommand, WaitReason};
 pub use policy::{
     ApplicationAction, Backoff, ClusterPolicy, DisconnectAction, DiscoveryMethod, EpochPolicy,
-    ErrorAction, PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction,
-    RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger,
-    SelfRedirectAction, SendTo, SentinelOrder, SentinelPolicy, TimeoutAction,
+    ErrorAction, InitialTargetNode, PipelineRetry, Policy, QueryConnection, ReadFrom,
+    RedirectAction, RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget,
+    RefreshTrigger, SelfRedirectAction, SentinelOrder, SentinelPolicy, TimeoutAction,
 };
-pub use presets::{PRESETS, ParameterOrigin, Preset, PresetParameter, policy, preset};
+pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};
 pub use spec::{ClientSpec, check_in_cluster};
-pub use workload::{Mix, Pace, Workload};
+pub use workload::{CommandMix, Workload, WorkloadPace};

@@ -4,7 +4,7 @@ use crate::policy::{
     ClusterPolicy, ErrorAction, PipelineRetry, Policy, RedirectConnection, RedirectScope,
     RefreshPolicy,
 };
-use crate::workload::{MixWeights, Pace, Workload};
+use crate::workload::{CommandMixWeights, Workload, WorkloadPace};
 use rebound_engine::{Distribution, Duration};
 use rebound_server::valkey::Addr;
 
@@ -31,7 +31,7 @@ pub struct ClientSpec {
     pub(crate) sentinels: (Addr, u16),
     /// The number of consecutive keys that share a hash tag, in a cluster.
     pub(crate) keys_per_tag: Option<u32>,
-    pub(crate) mix: MixWeights,
+    pub(crate) mix: CommandMixWeights,
 }
 
 impl ClientSpec {
@@ -46,13 +46,13 @@ impl ClientSpec {
             return Err(format!("{nodes} nodes: expected 1 to {MAX_NODES}"));
         }
         let think = match workload.pace {
-            Pace::Closed { think, .. } => think,
-            Pace::Open { every, .. } => every,
+            WorkloadPace::Closed { think, .. } => think,
+            WorkloadPace::Open { every, .. } => every,
         };
         Ok(ClientSpec {
             think: Distribution::exponential(think),
             nodes,
-            mix: MixWeights::of(&workload.mix),
+            mix: CommandMixWeights::of(&workload.mix),
             key_space: workload.keys,
             sentinels: (Addr(u16::MAX), 0),
             keys_per_tag: None,
@@ -264,7 +264,7 @@ fn check_errors(policy: &Policy, cluster: &ClusterPolicy) -> Result<(), String> 
 
 fn check_workload(workload: &Workload) -> Result<(), String> {
     let mix = &workload.mix;
-    if MixWeights::of(mix).total() == 0 {
+    if CommandMixWeights::of(mix).total() == 0 {
         return Err("workload.mix is all zero: there is no command to issue".to_owned());
     }
     for (name, value) in [
@@ -306,22 +306,22 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
     }
     let pipeline = u32::from(workload.pipeline);
     let open = match workload.pace {
-        Pace::Closed { workers: 0, .. } => {
+        WorkloadPace::Closed { workers: 0, .. } => {
             return Err("workload.pace has 0 workers: expected at least 1".to_owned());
         }
-        Pace::Closed { workers, .. } => u32::from(workers).saturating_mul(pipeline),
-        Pace::Open {
+        WorkloadPace::Closed { workers, .. } => u32::from(workers).saturating_mul(pipeline),
+        WorkloadPace::Open {
             every: Duration::ZERO,
             ..
         } => {
             return Err("workload.pace issues every 0: expected a longer interval".to_owned());
         }
-        Pace::Open { max_open, .. } if u32::from(max_open) < pipeline => {
+        WorkloadPace::Open { max_open, .. } if u32::from(max_open) < pipeline => {
             return Err(format!(
                 "workload.pace allows {max_open} open commands, fewer than a pipeline of {pipeline}"
             ));
         }
-        Pace::Open { max_open, .. } => u32::from(max_open),
+        WorkloadPace::Open { max_open, .. } => u32::from(max_open),
     };
     if open > MAX_OPEN {
         return Err(format!(
@@ -335,7 +335,7 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
 mod tests {
     use super::*;
     use crate::presets::policy;
-    use crate::workload::Mix;
+    use crate::workload::CommandMix;
 
     fn rejects(change: impl FnOnce(&mut Policy, &mut Workload), named: &str) {
         let mut policy = policy("warm").expect("known");
@@ -347,7 +347,7 @@ mod tests {
 
     #[test]
     fn contradictions_are_named() {
-        rejects(|_, w| w.mix = Mix::default(), "workload.mix");
+        rejects(|_, w| w.mix = CommandMix::default(), "workload.mix");
         rejects(|_, w| w.keys = 0, "workload.keys");
         rejects(|_, w| w.pipeline = 0, "workload.pipeline");
         rejects(|_, w| w.connections = 0, "workload.connections");
@@ -360,7 +360,7 @@ mod tests {
         );
         rejects(
             |_, w| {
-                w.pace = Pace::Closed {
+                w.pace = WorkloadPace::Closed {
                     workers: 0,
                     think: Duration::ZERO,
                 };

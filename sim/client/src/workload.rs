@@ -12,9 +12,9 @@ use rebound_engine::Duration;
 #[serde(deny_unknown_fields, default)]
 pub struct Workload {
     /// The timing of commands: a closed or an open loop.
-    pub pace: Pace,
+    pub pace: WorkloadPace,
     /// The relative frequency of each kind of command.
-    pub mix: Mix,
+    pub mix: CommandMix,
     /// The number of keys that the commands use.
     pub keys: u32,
     /// If true, each client has its own keys.
@@ -37,8 +37,8 @@ impl Workload {
     /// Returns an upper bound on the commands that a client has open at once.
     pub fn open_commands(&self) -> u64 {
         let at_once = match self.pace {
-            Pace::Closed { workers, .. } => workers,
-            Pace::Open { max_open, .. } => max_open,
+            WorkloadPace::Closed { workers, .. } => workers,
+            WorkloadPace::Open { max_open, .. } => max_open,
         };
         u64::from(at_once) * u64::from(self.pipeline)
     }
@@ -60,7 +60,8 @@ impl Workload {
 /// The timing of commands.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Pace {
+#[serde(rename = "Pace")]
+pub enum WorkloadPace {
     /// A closed loop: each worker issues its next command a think time after its last one ends.
     Closed {
         /// The number of workers, each with at most one command or pipeline open.
@@ -81,7 +82,8 @@ pub enum Pace {
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[allow(missing_docs)] // the commands' own names
-pub struct Mix {
+#[serde(rename = "Mix")]
+pub struct CommandMix {
     pub get: u32,
     pub set: u32,
     pub incr: u32,
@@ -103,14 +105,14 @@ pub struct Mix {
 impl Default for Workload {
     fn default() -> Self {
         Workload {
-            pace: Pace::Closed {
+            pace: WorkloadPace::Closed {
                 workers: 1,
                 think: Duration::millis(10),
             },
-            mix: Mix {
+            mix: CommandMix {
                 get: 1,
                 set: 1,
-                ..Mix::default()
+                ..CommandMix::default()
             },
             keys: 100,
             own_keys: false,
@@ -124,10 +126,10 @@ impl Default for Workload {
     }
 }
 
-/// A kind of command in a [`Mix`].
+/// A kind of command in a [`CommandMix`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum MixCommand {
+pub(crate) enum WorkloadCommandKind {
     Get,
     Set,
     Incr,
@@ -144,60 +146,61 @@ pub(crate) enum MixCommand {
     EvalSet,
 }
 
-impl Mix {
+impl CommandMix {
     /// Returns the name of each command, as scenarios spell it, with its frequency.
     pub fn shares(&self) -> impl Iterator<Item = (&'static str, u32)> {
-        MixCommand::ALL
+        WorkloadCommandKind::ALL
             .map(|command| (command.into(), command.share(self)))
             .into_iter()
     }
 }
 
-impl MixCommand {
-    const ALL: [MixCommand; MixCommand::COUNT] = *MixCommand::VARIANTS.first_chunk().unwrap();
+impl WorkloadCommandKind {
+    const ALL: [WorkloadCommandKind; WorkloadCommandKind::COUNT] =
+        *WorkloadCommandKind::VARIANTS.first_chunk().unwrap();
 
-    const fn share(self, mix: &Mix) -> u32 {
+    const fn share(self, mix: &CommandMix) -> u32 {
         match self {
-            MixCommand::Get => mix.get,
-            MixCommand::Set => mix.set,
-            MixCommand::Incr => mix.incr,
-            MixCommand::Del => mix.del,
-            MixCommand::MGet => mix.mget,
-            MixCommand::Multi => mix.multi,
-            MixCommand::BlPop => mix.blpop,
-            MixCommand::LPush => mix.lpush,
-            MixCommand::Subscribe => mix.subscribe,
-            MixCommand::Publish => mix.publish,
-            MixCommand::Ping => mix.ping,
-            MixCommand::Eval => mix.eval,
-            MixCommand::EvalSet => mix.eval_set,
+            WorkloadCommandKind::Get => mix.get,
+            WorkloadCommandKind::Set => mix.set,
+            WorkloadCommandKind::Incr => mix.incr,
+            WorkloadCommandKind::Del => mix.del,
+            WorkloadCommandKind::MGet => mix.mget,
+            WorkloadCommandKind::Multi => mix.multi,
+            WorkloadCommandKind::BlPop => mix.blpop,
+            WorkloadCommandKind::LPush => mix.lpush,
+            WorkloadCommandKind::Subscribe => mix.subscribe,
+            WorkloadCommandKind::Publish => mix.publish,
+            WorkloadCommandKind::Ping => mix.ping,
+            WorkloadCommandKind::Eval => mix.eval,
+            WorkloadCommandKind::EvalSet => mix.eval_set,
         }
     }
 }
 
-/// The cumulative weights of a [`Mix`], for sampling.
+/// The cumulative weights of a [`CommandMix`], for sampling.
 #[derive(Clone, Debug)]
-pub(crate) struct MixWeights {
+pub(crate) struct CommandMixWeights {
     /// Each command of nonzero weight, with the sum of the weights up to and including its own.
-    upto: Vec<(u64, MixCommand)>,
+    upto: Vec<(u64, WorkloadCommandKind)>,
 }
 
-impl MixWeights {
-    pub(crate) fn of(mix: &Mix) -> MixWeights {
+impl CommandMixWeights {
+    pub(crate) fn of(mix: &CommandMix) -> CommandMixWeights {
         let mut sum = 0;
-        let upto = MixCommand::ALL.into_iter().filter_map(|kind| {
+        let upto = WorkloadCommandKind::ALL.into_iter().filter_map(|kind| {
             let share = kind.share(mix);
             sum += u64::from(share);
             (share > 0).then_some((sum, kind))
         });
-        MixWeights {
+        CommandMixWeights {
             upto: upto.collect(),
         }
     }
 
     /// Returns one single-command mix for each command.
-    pub(crate) fn each(&self) -> impl Iterator<Item = MixWeights> {
-        self.upto.iter().map(|(_, kind)| MixWeights {
+    pub(crate) fn each(&self) -> impl Iterator<Item = CommandMixWeights> {
+        self.upto.iter().map(|(_, kind)| CommandMixWeights {
             upto: vec![(1, *kind)],
         })
     }
@@ -210,8 +213,8 @@ impl MixWeights {
 
     /// Returns the command that `drawn` selects, where `drawn` is less than the total.
     #[inline]
-    pub(crate) fn at(&self, drawn: u64) -> MixCommand {
+    pub(crate) fn at(&self, drawn: u64) -> WorkloadCommandKind {
         let place = self.upto.iter().find(|(sum, _)| drawn < *sum);
-        place.map_or(MixCommand::Ping, |(_, kind)| *kind)
+        place.map_or(WorkloadCommandKind::Ping, |(_, kind)| *kind)
     }
 }

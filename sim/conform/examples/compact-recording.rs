@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use flate2::read::GzDecoder;
-use rebound_conform::recording::{LineEvent, RecordedLine};
+use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
 use rebound_conform::{compact, parse};
 
 fn main() -> ExitCode {
@@ -90,8 +90,8 @@ fn read(path: &Path) -> Result<String, Box<dyn Error>> {
 }
 
 /// Returns the copy's relative path.
-fn place(recording: &[RecordedLine]) -> Result<PathBuf, Box<dyn Error>> {
-    let Some(LineEvent::Meta {
+fn place(recording: &[RecordingFileLine]) -> Result<PathBuf, Box<dyn Error>> {
+    let Some(RecordedEvent::Meta {
         label,
         scenario,
         variant,

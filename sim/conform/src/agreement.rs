@@ -8,7 +8,8 @@ use serde::Serialize;
 
 /// The result of comparing one recording with the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-pub struct Agreement {
+#[serde(rename = "Agreement")]
+pub struct ModelAgreement {
     /// Short name of the recorded version, such as `8.1.8`.
     pub label: String,
     /// The version line that the recorded server printed.
@@ -22,28 +23,29 @@ pub struct Agreement {
     /// The number of this run of the script.
     pub n: u32,
     /// One entry for each aspect that was compared or skipped.
-    pub observations: Vec<Observation>,
+    pub observations: Vec<ComparedAspect>,
 }
 
 /// One compared aspect of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-pub struct Observation {
+#[serde(rename = "Observation")]
+pub struct ComparedAspect {
     /// The aspect, such as `c3: redirects and replies of its commands`.
     pub what: String,
     /// The number of individual facts that were compared.
     pub compared: u32,
     /// The result of the comparison.
-    pub outcome: ObservationOutcome,
+    pub outcome: AspectOutcome,
 }
 
 /// The result of comparing one aspect.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename = "Outcome", rename_all = "snake_case")]
-pub enum ObservationOutcome {
+pub enum AspectOutcome {
     /// The model matches the recording.
     Agrees,
     /// The model differs from the recording.
-    Differs(Vec<Difference>),
+    Differs(Vec<ModelDifference>),
     /// The aspect could not be compared.
     NotCompared {
         /// The reason.
@@ -53,7 +55,8 @@ pub enum ObservationOutcome {
 
 /// One difference between a recording and the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-pub struct Difference {
+#[serde(rename = "Difference")]
+pub struct ModelDifference {
     /// Milliseconds since the start of the recording.
     pub at_ms: f64,
     /// The behaviour of the real servers.
@@ -62,17 +65,17 @@ pub struct Difference {
     pub model: String,
 }
 
-impl Observation {
+impl ComparedAspect {
     /// Returns whether the model differs from the recording.
     pub fn differs(&self) -> bool {
-        matches!(self.outcome, ObservationOutcome::Differs(_))
+        matches!(self.outcome, AspectOutcome::Differs(_))
     }
 }
 
-impl Agreement {
+impl ModelAgreement {
     /// Returns whether at least one fact was compared and none differs.
     pub fn agrees(&self) -> bool {
-        self.compared() > 0 && !self.observations.iter().any(Observation::differs)
+        self.compared() > 0 && !self.observations.iter().any(ComparedAspect::differs)
     }
 
     /// Returns the number of individual facts that were compared.
@@ -99,7 +102,7 @@ impl Agreement {
 }
 
 /// Formats observations as an aligned table, with each one's differences below its row.
-pub fn format_observations(observations: &[Observation]) -> String {
+pub fn format_observations(observations: &[ComparedAspect]) -> String {
     let mut table = String::new();
     let whats: Vec<String> = observations.iter().map(|o| sanitize(&o.what)).collect();
     let width = whats.iter().map(|what| what.chars().count());
@@ -107,12 +110,12 @@ pub fn format_observations(observations: &[Observation]) -> String {
     for (observation, what) in observations.iter().zip(&whats) {
         let compared = observation.compared;
         let verdict = match &observation.outcome {
-            ObservationOutcome::Agrees => "agrees".to_owned(),
-            ObservationOutcome::Differs(differences) => format!("{} differ", differences.len()),
-            ObservationOutcome::NotCompared { why } => format!("not compared: {}", sanitize(why)),
+            AspectOutcome::Agrees => "agrees".to_owned(),
+            AspectOutcome::Differs(differences) => format!("{} differ", differences.len()),
+            AspectOutcome::NotCompared { why } => format!("not compared: {}", sanitize(why)),
         };
         let _ = writeln!(table, "  {what:<width$}  {compared:>5}  {verdict}");
-        if let ObservationOutcome::Differs(differences) = &observation.outcome {
+        if let AspectOutcome::Differs(differences) = &observation.outcome {
             append_differences(differences, &mut table);
         }
     }
@@ -120,7 +123,7 @@ pub fn format_observations(observations: &[Observation]) -> String {
 }
 
 /// Appends differences in three columns: time, recording, model.
-fn append_differences(differences: &[Difference], table: &mut String) {
+fn append_differences(differences: &[ModelDifference], table: &mut String) {
     let recorded: Vec<String> = differences.iter().map(|d| sanitize(&d.recorded)).collect();
     let width = recorded.iter().map(|recorded| recorded.chars().count());
     let width = width.max().unwrap_or(0).max("recorded".len());
@@ -143,26 +146,26 @@ fn sanitize(text: &str) -> String {
 pub(crate) fn observation(
     what: impl Into<String>,
     compared: usize,
-    differences: impl IntoIterator<Item = Difference>,
-) -> Observation {
+    differences: impl IntoIterator<Item = ModelDifference>,
+) -> ComparedAspect {
     let differences = Vec::from_iter(differences);
-    Observation {
+    ComparedAspect {
         what: what.into(),
         compared: compared as u32,
         outcome: if differences.is_empty() {
-            ObservationOutcome::Agrees
+            AspectOutcome::Agrees
         } else {
-            ObservationOutcome::Differs(differences)
+            AspectOutcome::Differs(differences)
         },
     }
 }
 
 /// Returns an observation that was skipped, with the reason.
-pub(crate) fn not_compared(what: impl Into<String>, why: impl Into<String>) -> Observation {
-    Observation {
+pub(crate) fn not_compared(what: impl Into<String>, why: impl Into<String>) -> ComparedAspect {
+    ComparedAspect {
         what: what.into(),
         compared: 0,
-        outcome: ObservationOutcome::NotCompared { why: why.into() },
+        outcome: AspectOutcome::NotCompared { why: why.into() },
     }
 }
 
@@ -170,8 +173,8 @@ pub(crate) fn difference(
     at_ms: f64,
     recorded: impl Into<String>,
     model: impl Into<String>,
-) -> Difference {
-    Difference {
+) -> ModelDifference {
+    ModelDifference {
         at_ms,
         recorded: recorded.into(),
         model: model.into(),
@@ -182,13 +185,13 @@ pub(crate) fn difference(
 mod tests {
     use super::*;
 
-    fn agreement(outcomes: Vec<(u32, ObservationOutcome)>) -> Agreement {
-        let observation = |(compared, outcome)| Observation {
+    fn agreement(outcomes: Vec<(u32, AspectOutcome)>) -> ModelAgreement {
+        let observation = |(compared, outcome)| ComparedAspect {
             what: "c3: commands".to_owned(),
             compared,
             outcome,
         };
-        Agreement {
+        ModelAgreement {
             label: "8.0.1".to_owned(),
             version: "v=8.0.1".to_owned(),
             behaviour: "8.0.1",
@@ -203,18 +206,18 @@ mod tests {
     fn nothing_compared_is_no_agreement() {
         let why = "unknown".to_owned();
         assert!(!agreement(vec![]).agrees());
-        assert!(!agreement(vec![(0, ObservationOutcome::NotCompared { why })]).agrees());
-        assert!(agreement(vec![(1, ObservationOutcome::Agrees)]).agrees());
+        assert!(!agreement(vec![(0, AspectOutcome::NotCompared { why })]).agrees());
+        assert!(agreement(vec![(1, AspectOutcome::Agrees)]).agrees());
     }
 
     #[test]
     fn differences_stand_side_by_side() {
-        let difference = Difference {
+        let difference = ModelDifference {
             at_ms: 12.345,
             recorded: "+OK".to_owned(),
             model: "-READONLY".to_owned(),
         };
-        let agreement = agreement(vec![(7, ObservationOutcome::Differs(vec![difference]))]);
+        let agreement = agreement(vec![(7, AspectOutcome::Differs(vec![difference]))]);
         assert!(!agreement.agrees());
         let table = agreement.table();
         assert!(table.contains("c3: commands      7  1 differ"), "{table}");

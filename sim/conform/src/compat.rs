@@ -7,14 +7,18 @@ use rebound_sim::valkey::NodeId;
 use crate::cluster::ClusterHistory;
 use crate::harness::{ClientHandle, Harness};
 use crate::sentinels::SentinelHistory;
-use crate::{Envelope, LiveFindings, Observation, ObservedRun};
+use crate::{ComparedAspect, LiveFindings, ModelRunEnvelope, ObservedRun};
 
 pub mod root {
     pub use crate::{
-        LiveFindings as Judged, ObservationOutcome as Outcome, ObservedHandshake as Exchange,
+        AspectOutcome as Outcome, LiveFindings as Judged, ObservedHandshake as Exchange,
         ObservedRun as Seen, after_warm_up as at_peace, check_live_support as judged_live,
         compare_recording as against_model, format_observations as rows, harness as bench,
         run_checks as judge,
+    };
+    pub use crate::{
+        ComparedAspect as Observation, ModelAgreement as Agreement, ModelDifference as Difference,
+        ModelRunEnvelope as Envelope,
     };
 }
 
@@ -24,17 +28,17 @@ pub mod harness {
 
 pub mod recording {
     pub use crate::recording::{
-        ClusterNodesEntry as NodeSeen, FailedAttempt as Failure, LineEvent as Event,
-        ProxyDirection as Way, RecordedHop as Hop, RecordedLine as Line,
+        ClusterNodesEntry as NodeSeen, FailedAttempt as Failure, ProxyDirection as Way,
+        RecordedEvent as Event, RecordedRedirect as Hop, RecordingFileLine as Line,
     };
 }
 
 pub mod cluster {
     pub use crate::cluster::{
-        ClusterHistory as Story, ClusterMilestone as Milestone, ClusterTrace as Kept,
-        FactSets as Sets, ManualFailoverMark as Mark, ManualFailoverRun as Run,
-        MilestoneKind as What, RoutedCommand as Op, RoutedReply as Step, SampleCoverage as Known,
-        bus_paths as paths_of, compare_distributions as distributions,
+        ClusterHistory as Story, ClusterMilestone as Milestone, ClusterMilestoneKind as What,
+        ClusterTrace as Kept, CommandWithReplies as Op, FactSets as Sets,
+        ManualFailoverMilestone as Mark, ManualFailoverRun as Run, RedirectChainReply as Step,
+        SampleCoverage as Known, bus_paths as paths_of, compare_distributions as distributions,
         compare_histories as against, compare_manual_failovers as observations,
         compare_manual_recording as observe, compare_recordings as together, fact_sets as sets,
         has_topology as describes_itself, histories as stories, live_history as driven,
@@ -93,7 +97,7 @@ impl Harness {
     }
 }
 
-impl Envelope {
+impl ModelRunEnvelope {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `compare`")]
     pub fn hold(
@@ -103,7 +107,7 @@ impl Envelope {
         missed: &[usize],
         cluster: Option<&ClusterHistory>,
         sentinels: Option<&SentinelHistory>,
-    ) -> Vec<Observation> {
+    ) -> Vec<ComparedAspect> {
         self.compare(live, findings, missed, cluster, sentinels)
     }
 }

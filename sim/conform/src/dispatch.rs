@@ -3,10 +3,10 @@
 use rebound_sim::scenario::truncate;
 use rebound_sim::valkey::Behaviour;
 
-use crate::agreement::Agreement;
+use crate::agreement::ModelAgreement;
 use crate::observe::{cluster, sentinels};
 use crate::recording::error::RecordingError;
-use crate::recording::{DRIVEN, LineEvent, RecordedLine};
+use crate::recording::{DRIVEN, RecordedEvent, RecordingFileLine};
 use crate::replay::compare;
 
 /// Limit on a scenario name in an error message, in characters.
@@ -20,11 +20,11 @@ const MAX_NAME_LENGTH: usize = 80;
 /// live run cannot: its replication topology is in the servers' configuration files and its
 /// triggers are in the scenario, and the recording holds neither.
 pub fn compare_recording(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
-) -> Result<Agreement, RecordingError> {
+) -> Result<ModelAgreement, RecordingError> {
     let meta = recording.first().map(|line| &line.event);
-    let Some(LineEvent::Meta {
+    let Some(RecordedEvent::Meta {
         label,
         version,
         scenario,
@@ -46,7 +46,7 @@ pub fn compare_recording(
             "a recording with a script; `rebound conform --server` compares a live run as it happens",
         ));
     }
-    Ok(Agreement {
+    Ok(ModelAgreement {
         label: label.clone(),
         version: version.clone(),
         behaviour: behaviour.name,
@@ -71,14 +71,14 @@ mod tests {
 
     #[test]
     fn a_live_recording_cannot_be_replayed() {
-        let meta = LineEvent::Meta {
+        let meta = RecordedEvent::Meta {
             label: "9.1.2".to_owned(),
             version: "v=9.1.2".to_owned(),
             scenario: DRIVEN.to_owned(),
             variant: "clean-failover".to_owned(),
             n: 1,
         };
-        let line = RecordedLine {
+        let line = RecordingFileLine {
             t: 0.0,
             who: "lab".to_owned(),
             event: meta,

@@ -8,7 +8,7 @@
 //! - A recording of standalone servers is replayed step by step on the [`harness`], which also
 //!   drives the model's servers in tests.
 //! - Runs with random timing are compared statistically with many model runs: by [`cluster`], by
-//!   [`sentinels`], and for a live run by an [`Envelope`] and by [`distributions`].
+//!   [`sentinels`], and for a live run by an [`ModelRunEnvelope`] and by [`distributions`].
 //! - [`live`] starts real servers, runs a scenario on them and records it.
 
 mod agreement;
@@ -21,9 +21,11 @@ mod observe;
 pub mod recording;
 mod replay;
 
-pub use agreement::{Agreement, Difference, Observation, ObservationOutcome, format_observations};
+pub use agreement::{
+    AspectOutcome, ComparedAspect, ModelAgreement, ModelDifference, format_observations,
+};
 pub use dispatch::compare_recording;
-pub use observe::envelope::Envelope;
+pub use observe::envelope::ModelRunEnvelope;
 pub use observe::findings::{LiveFindings, check_live_support, run_checks};
 pub use observe::live_plan::after_warm_up;
 pub use observe::observed::{ObservedHandshake, ObservedRun};

@@ -6,7 +6,7 @@ use std::hint::black_box;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use rebound_engine::{Chooser, Distribution, Duration, EventQueue, StreamId, Time};
+use rebound_engine::{Distribution, Duration, EventQueue, RandomChooser, StreamId, Time};
 
 /// Pops one event and pushes one, with a run's mixture of near and far times.
 fn queue(criterion: &mut Criterion) {
@@ -40,8 +40,8 @@ fn queue(criterion: &mut Criterion) {
 }
 
 /// Returns a chooser with this many streams, as it is in the middle of a run.
-fn chooser(streams: u32) -> (Chooser, Vec<StreamId>) {
-    let mut chooser = Chooser::default();
+fn chooser(streams: u32) -> (RandomChooser, Vec<StreamId>) {
+    let mut chooser = RandomChooser::default();
     let names = (0..streams).map(|stream| format!("stream/{stream}"));
     let streams = names.map(|name| chooser.stream(name)).collect();
     chooser.reset(1);

@@ -2,8 +2,8 @@
 //! received a hundred pings. The same seed always gives the same run.
 
 use rebound_engine::{
-    Distribution, Duration, Limits, Phase, Probability, Scheduler, StopReason, StreamId, TieBreak,
-    Time, World,
+    Distribution, Duration, Phase, Probability, RunLimits, Scheduler, StopReason, StreamId,
+    TieBreak, Time, World,
 };
 
 #[derive(Copy, Clone)]
@@ -86,7 +86,7 @@ fn run(seed: u64) -> (StopReason, Time, [u64; 2], u64) {
     };
     scheduler.reset(seed);
     peers.ping(0, &mut scheduler);
-    let limits = Limits {
+    let limits = RunLimits {
         heal_at: Time::ZERO,
         load_until: Time::ZERO,
         deadline: Time::ZERO + Duration::secs(60),

@@ -175,7 +175,7 @@ pub struct RecordedChoice {
 /// minimum, and peers are picked round-robin.
 ///
 /// A schedule needs no seed and survives changes of the model. A choice that it omits takes its
-/// default, and [`Chooser::unmet`](crate::Chooser::unmet) lists the entries that a run never used.
+/// default, and [`RandomChooser::unmet`](crate::RandomChooser::unmet) lists the entries that a run never used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     /// The values by name.

@@ -13,15 +13,15 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::choice::{ChoiceName, ChoiceTopic, RecordedChoice, Schedule};
 use crate::distribution::Distribution;
-use crate::positional::{Import, StreamValues};
+use crate::positional::{RandomStreamValues, ScheduleImport};
 use crate::prefetch;
 use crate::probability::Probability;
 use crate::replay::{
-    ChoiceLog, ChoiceSpec, DefaultChoice, Fallback, Replay, Subject, SubjectTable,
+    ChoiceLog, ChoiceSpec, ChoiceSubject, ChoiceSubjectTable, DefaultChoice, Replay, ReplayFallback,
 };
 use crate::time::{Duration, Time};
 
-/// A stream that has been registered with [`Chooser::stream`].
+/// A stream that has been registered with [`RandomChooser::stream`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct StreamId(u32);
 
@@ -78,7 +78,7 @@ impl<T: Into<String>> From<T> for StreamName {
 
 /// The source of the values.
 #[derive(Debug, Default)]
-enum ChooserMode {
+enum RandomChooserMode {
     #[default]
     Seeded,
     /// The seed. Non-default values are recorded.
@@ -86,7 +86,7 @@ enum ChooserMode {
     /// A schedule.
     Replaying(Replay),
     /// A positional schedule. Non-default values are recorded.
-    Importing(Import),
+    Importing(ScheduleImport),
 }
 
 /// The draws per batch: the four blocks that ChaCha computes in parallel.
@@ -94,17 +94,17 @@ const DRAWS: u8 = 32;
 
 /// The precomputed draws of a stream.
 #[repr(align(64))]
-struct DrawBatch([[u8; 8]; DRAWS as usize]);
+struct RandomDrawBatch([[u8; 8]; DRAWS as usize]);
 
 /// The random number generator of a run, with named streams, recording and replay.
 #[derive(Default)]
-pub struct Chooser {
+pub struct RandomChooser {
     key: [u8; 32],
-    mode: ChooserMode,
+    mode: RandomChooserMode,
     /// Indexed by stream: the position of the next draw in its batch, or [`DRAWS`] if that is
     /// exhausted. One byte each keeps this table cached in a large world.
     next: Vec<u8>,
-    batches: Vec<DrawBatch>,
+    batches: Vec<RandomDrawBatch>,
     /// Indexed by stream: its ChaCha stream number, and the batches generated under the current
     /// key.
     sources: Vec<(u64, u64)>,
@@ -112,11 +112,11 @@ pub struct Chooser {
     /// The current virtual time. It lives here so that recorded choices can be timestamped.
     pub(crate) now: Time,
     /// Indexed by stream: its interned subject, once it has been needed.
-    named: Vec<Option<Subject>>,
-    subjects: SubjectTable,
+    named: Vec<Option<ChoiceSubject>>,
+    subjects: ChoiceSubjectTable,
 }
 
-impl Chooser {
+impl RandomChooser {
     /// Registers a stream.
     ///
     /// Only the name determines its values, not the order of registration. Registering a name twice
@@ -125,7 +125,7 @@ impl Chooser {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
         let name = name.into();
         self.next.push(DRAWS);
-        self.batches.push(DrawBatch(Default::default()));
+        self.batches.push(RandomDrawBatch(Default::default()));
         self.sources.push((xxh3_64(name.name.as_bytes()), 0));
         self.names.push(name);
         StreamId(id)
@@ -134,7 +134,7 @@ impl Chooser {
     /// Starts a new run with `seed`. Streams stay registered.
     pub fn reset(&mut self, seed: u64) {
         self.key_by(seed, *b"rebound stream/1");
-        self.mode = ChooserMode::Seeded;
+        self.mode = RandomChooserMode::Seeded;
         self.now = Time::ZERO;
     }
 
@@ -158,20 +158,21 @@ impl Chooser {
     /// Records every non-default choice until the next [`reset`](Self::reset), for
     /// [`take_recording`](Self::take_recording).
     pub fn record(&mut self) {
-        self.mode = ChooserMode::Recording(ChoiceLog::default());
+        self.mode = RandomChooserMode::Recording(ChoiceLog::default());
     }
 
     /// Replays `schedule` until the next [`reset`](Self::reset). `fallback` covers the choices that
     /// it omits.
-    pub fn follow(&mut self, schedule: &Schedule, fallback: Fallback) {
-        self.mode = ChooserMode::Replaying(Replay::new(schedule, fallback, &mut self.subjects));
+    pub fn follow(&mut self, schedule: &Schedule, fallback: ReplayFallback) {
+        self.mode =
+            RandomChooserMode::Replaying(Replay::new(schedule, fallback, &mut self.subjects));
     }
 
     /// Like [`record`](Self::record), but `streams` supplies the values of each stream that it
     /// names. Every other choice takes its default. Call this before the first draw.
-    pub fn import(&mut self, streams: BTreeMap<String, StreamValues>) {
+    pub fn import(&mut self, streams: BTreeMap<String, RandomStreamValues>) {
         let recording = ChoiceLog::default();
-        self.mode = ChooserMode::Importing(Import { streams, recording });
+        self.mode = RandomChooserMode::Importing(ScheduleImport { streams, recording });
     }
 
     /// Returns the number of draws taken from each stream since the last [`reset`](Self::reset).
@@ -190,19 +191,21 @@ impl Chooser {
     /// off.
     pub fn take_recording(&mut self) -> Vec<RecordedChoice> {
         match std::mem::take(&mut self.mode) {
-            ChooserMode::Recording(recording)
-            | ChooserMode::Importing(Import { recording, .. }) => recording.choices(&self.subjects),
-            ChooserMode::Seeded | ChooserMode::Replaying(_) => Vec::new(),
+            RandomChooserMode::Recording(recording)
+            | RandomChooserMode::Importing(ScheduleImport { recording, .. }) => {
+                recording.choices(&self.subjects)
+            }
+            RandomChooserMode::Seeded | RandomChooserMode::Replaying(_) => Vec::new(),
         }
     }
 
     /// Returns the choices of the [replayed](Self::follow) schedule that the run has not used.
     pub fn unmet(&self) -> Vec<ChoiceName> {
         match &self.mode {
-            ChooserMode::Replaying(replay) => replay.unmet(&self.subjects),
-            ChooserMode::Seeded | ChooserMode::Recording(_) | ChooserMode::Importing(_) => {
-                Vec::new()
-            }
+            RandomChooserMode::Replaying(replay) => replay.unmet(&self.subjects),
+            RandomChooserMode::Seeded
+            | RandomChooserMode::Recording(_)
+            | RandomChooserMode::Importing(_) => Vec::new(),
         }
     }
 
@@ -261,7 +264,7 @@ impl Chooser {
         let raw = self.draw(stream);
         let halves = [raw >> 32, raw & u64::from(u32::MAX)];
         let mut answers = [scale(halves[0] << 32, n[0]), scale(halves[1] << 32, n[1])];
-        if !matches!(self.mode, ChooserMode::Seeded) {
+        if !matches!(self.mode, RandomChooserMode::Seeded) {
             for ((answer, topic), n) in answers.iter_mut().zip(topics).zip(n) {
                 let spec = ChoiceSpec::number(n.saturating_sub(1), DefaultChoice::Always(0));
                 *answer = self.by_name(stream, topic.into(), spec, *answer);
@@ -336,10 +339,10 @@ impl Chooser {
         drawn: u64,
     ) -> u64 {
         match self.mode {
-            ChooserMode::Seeded => drawn,
-            ChooserMode::Recording(_) | ChooserMode::Replaying(_) | ChooserMode::Importing(_) => {
-                self.by_name(stream, topic.into(), spec(), drawn)
-            }
+            RandomChooserMode::Seeded => drawn,
+            RandomChooserMode::Recording(_)
+            | RandomChooserMode::Replaying(_)
+            | RandomChooserMode::Importing(_) => self.by_name(stream, topic.into(), spec(), drawn),
         }
     }
 
@@ -377,8 +380,9 @@ impl Chooser {
         generator.set_stream(*number);
         generator.set_word_pos(u128::from(*batches) * u128::from(DRAWS) * 2);
         generator.fill_bytes(self.batches[index].0.as_flattened_mut());
-        if let ChooserMode::Importing(import) = &self.mode
-            && let Some(StreamValues::Draws(draws)) = import.streams.get(&self.names[index].name)
+        if let RandomChooserMode::Importing(import) = &self.mode
+            && let Some(RandomStreamValues::Draws(draws)) =
+                import.streams.get(&self.names[index].name)
         {
             let draws = draws.iter().skip(*batches as usize * usize::from(DRAWS));
             for (slot, draw) in self.batches[index].0.iter_mut().zip(draws) {
@@ -406,18 +410,18 @@ impl Chooser {
             .get_or_insert_with(|| self.subjects.number(self.names[index].subject()));
         let position = self.draws_taken(index) - 1;
         match &mut self.mode {
-            ChooserMode::Seeded => drawn,
-            ChooserMode::Recording(recording) => {
+            RandomChooserMode::Seeded => drawn,
+            RandomChooserMode::Recording(recording) => {
                 recording.record((self.now, subject), topic, spec, drawn);
                 drawn
             }
-            ChooserMode::Replaying(replay) => replay.answer(subject, topic, spec, drawn),
-            ChooserMode::Importing(Import { streams, recording }) => {
+            RandomChooserMode::Replaying(replay) => replay.answer(subject, topic, spec, drawn),
+            RandomChooserMode::Importing(ScheduleImport { streams, recording }) => {
                 let stream = streams.get(&self.names[index].name);
                 let answer = match stream.filter(|stream| position < stream.as_slice().len()) {
                     None => return recording.count_default(subject, topic, spec),
-                    Some(StreamValues::Draws(_)) => drawn,
-                    Some(StreamValues::Offsets(offsets)) => spec.at_offset(offsets[position]),
+                    Some(RandomStreamValues::Draws(_)) => drawn,
+                    Some(RandomStreamValues::Offsets(offsets)) => spec.at_offset(offsets[position]),
                 };
                 recording.record((self.now, subject), topic, spec, answer);
                 answer
@@ -441,15 +445,15 @@ mod tests {
     use crate::choice::ChoiceValue;
     use proptest::prelude::*;
 
-    fn seeded(seed: u64, names: &[&str]) -> (Chooser, Vec<StreamId>) {
-        let mut chooser = Chooser::default();
+    fn seeded(seed: u64, names: &[&str]) -> (RandomChooser, Vec<StreamId>) {
+        let mut chooser = RandomChooser::default();
         let streams = names.iter().map(|name| chooser.stream(*name)).collect();
         chooser.reset(seed);
         (chooser, streams)
     }
 
     /// A draw as it is.
-    fn raw(chooser: &mut Chooser, stream: StreamId) -> u64 {
+    fn raw(chooser: &mut RandomChooser, stream: StreamId) -> u64 {
         chooser.number(stream, "raw", u64::MAX, |raw| raw)
     }
 
@@ -504,7 +508,7 @@ mod tests {
         #[test]
         fn a_recorded_run_replays_identically(seed in any::<u64>(), odds in 0u32..1_000_000) {
             let latency = Distribution::log_normal(Duration(5), Duration(500)).expect("valid");
-            let ask = |chooser: &mut Chooser, streams: &[StreamId]| -> Vec<u64> {
+            let ask = |chooser: &mut RandomChooser, streams: &[StreamId]| -> Vec<u64> {
                 (0..60).flat_map(|i| {
                     let stream = streams[i % streams.len()];
                     let segment = ChoiceTopic::from("delay").part_of(i as u64 / 20);
@@ -528,7 +532,7 @@ mod tests {
             let text = serde_json::to_string(&choices).expect("serializable");
             chooser.reset(seed ^ 1);
             let schedule = serde_json::from_str(&text).expect("readable");
-            chooser.follow(&schedule, Fallback::Calm);
+            chooser.follow(&schedule, ReplayFallback::Calm);
             prop_assert_eq!(ask(&mut chooser, &streams), seeded_answers);
             prop_assert_eq!(chooser.unmet(), []);
         }
@@ -549,7 +553,7 @@ mod tests {
     fn an_empty_schedule_gives_the_defaults() {
         let (mut chooser, streams) = seeded(1, &["a"]);
         let a = streams[0];
-        chooser.follow(&Schedule::default(), Fallback::Calm);
+        chooser.follow(&Schedule::default(), ReplayFallback::Calm);
         assert!(!chooser.happens(a, "loss", Probability::per_million(1_000_000)));
         assert_eq!(chooser.below(a, "who", 5), 0);
         assert_eq!(chooser.one_of(a, "when", 5, DefaultChoice::Always(3)), 3);
@@ -566,7 +570,7 @@ mod tests {
     /// Choices keep their names when something else is asked as well.
     #[test]
     fn a_choice_is_named_by_purpose_not_position() {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream(StreamName::new("net", "a>b", "forward"));
         let other = chooser.stream(StreamName::new("net", "a>b", "forward/loss"));
         let delay = Distribution::Constant(Duration(5));
@@ -584,7 +588,7 @@ mod tests {
         ]);
         for more in [false, true] {
             chooser.reset(1);
-            chooser.follow(&schedule, Fallback::Calm);
+            chooser.follow(&schedule, ReplayFallback::Calm);
             chooser.sample(stream, segment(77), &delay);
             if more {
                 chooser.below(stream, "new", 9);
@@ -608,7 +612,7 @@ mod tests {
         let drawn = [(); 3].map(|()| chooser.below(streams[0], "who", 1_000));
         chooser.reset(7);
         let second = schedule(&[("a who 2", ChoiceValue::Number(5_000))]);
-        chooser.follow(&second, Fallback::Seeded);
+        chooser.follow(&second, ReplayFallback::Seeded);
         let answers = [(); 3].map(|()| chooser.below(streams[0], "who", 1_000));
         assert_eq!(
             answers,
@@ -623,10 +627,13 @@ mod tests {
         // More than one batch.
         let draws: Vec<u64> = (1..=40).collect();
         chooser.import(BTreeMap::from([
-            ("draws".to_owned(), StreamValues::Draws(draws.clone())),
-            ("offsets".to_owned(), StreamValues::Offsets(vec![2, 99, 1])),
+            ("draws".to_owned(), RandomStreamValues::Draws(draws.clone())),
+            (
+                "offsets".to_owned(),
+                RandomStreamValues::Offsets(vec![2, 99, 1]),
+            ),
         ]));
-        let ask = |chooser: &mut Chooser| {
+        let ask = |chooser: &mut RandomChooser| {
             let mut answers: Vec<u64> = (0..41).map(|_| raw(chooser, streams[0])).collect();
             for stream in [streams[1], streams[1], streams[2]] {
                 answers.push(
@@ -642,7 +649,7 @@ mod tests {
         assert_eq!(chooser.draws_by_stream()["offsets"], 2);
         let named: Schedule = chooser.take_recording().into_iter().collect();
         chooser.reset(8);
-        chooser.follow(&named, Fallback::Calm);
+        chooser.follow(&named, ReplayFallback::Calm);
         assert_eq!(ask(&mut chooser), expected);
     }
 
@@ -650,7 +657,7 @@ mod tests {
     fn reseeding_keeps_earlier_draws() {
         let (mut chooser, streams) = seeded(9, &["a"]);
         let old: Vec<u64> = (0..20).map(|_| raw(&mut chooser, streams[0])).collect();
-        let with_future = |chooser: &mut Chooser, number| -> Vec<u64> {
+        let with_future = |chooser: &mut RandomChooser, number| -> Vec<u64> {
             chooser.reset(9);
             let past: Vec<_> = (0..5).map(|_| raw(chooser, streams[0])).collect();
             chooser.reseed(number);

@@ -7,7 +7,8 @@ pub use crate::event_loop::{Scheduler as Agenda, StopReason as Stop};
 pub use crate::hashed::MAX_RECORD_BYTES as MOST_BYTES;
 pub use crate::probability::Probability as Odds;
 pub use crate::queue::EventQueue as Queue;
-pub use crate::replay::{DefaultChoice as Calm, Fallback as Unnamed};
+pub use crate::replay::{DefaultChoice as Calm, ReplayFallback as Unnamed};
+pub use crate::{RandomChooser as Chooser, RunLimits as Limits};
 
 use crate::time::Time;
 

@@ -197,7 +197,7 @@ hashed!(struct Duration(nanos));
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Chooser;
+    use crate::RandomChooser;
 
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     enum Sample {
@@ -232,7 +232,7 @@ mod tests {
 
     #[test]
     fn the_encoding_is_prefix_free() {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream("samples");
         chooser.reset(1);
         let mut draw = |bound| chooser.below(stream, "value", bound);

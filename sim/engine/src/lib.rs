@@ -4,7 +4,7 @@
 //! A [`World`] handles events and schedules further ones on its [`Scheduler`]. Time is counted in
 //! nanoseconds. Events at equal times run in the order in which they were scheduled, or in a seeded
 //! order (see [`TieBreak`]). All randomness comes from the named streams of the scheduler's
-//! [`Chooser`]. The same seed therefore gives the same run on any machine, and an extra draw on one
+//! [`RandomChooser`]. The same seed therefore gives the same run on any machine, and an extra draw on one
 //! stream changes no value on another.
 //!
 //! # Example
@@ -32,14 +32,14 @@ mod time;
 
 pub use arena::{ListArena, ListIndex, ListNode};
 pub use choice::{ChoiceName, ChoiceTopic, ChoiceValue, RecordedChoice, Schedule};
-pub use chooser::{Chooser, StreamId, StreamName};
+pub use chooser::{RandomChooser, StreamId, StreamName};
 #[doc(hidden)]
 pub use compat::*;
 pub use distribution::{Distribution, QuantileTable};
-pub use event_loop::{Limits, Phase, Scheduler, StopReason, TieBreak, World};
+pub use event_loop::{Phase, RunLimits, Scheduler, StopReason, TieBreak, World};
 pub use hashed::{Bytes as HashedBytes, Draw as HashedDraw, Hashed, MAX_RECORD_BYTES};
-pub use positional::StreamValues;
+pub use positional::RandomStreamValues;
 pub use probability::Probability;
 pub use queue::EventQueue;
-pub use replay::{DefaultChoice, Fallback};
+pub use replay::{DefaultChoice, ReplayFallback};
 pub use time::{Duration, Time};

@@ -10,27 +10,27 @@ use crate::replay::ChoiceLog;
 /// The values of one stream of a positional schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum StreamValues {
+pub enum RandomStreamValues {
     /// Raw draws, uniform over `u64`, from which each choice derives its value.
     Draws(Vec<u64>),
     /// Values, each counted from the lower bound of its choice.
     Offsets(Vec<u64>),
 }
 
-impl StreamValues {
+impl RandomStreamValues {
     /// Returns the values in order.
     pub fn as_slice(&self) -> &[u64] {
         match self {
-            StreamValues::Draws(values) | StreamValues::Offsets(values) => values,
+            RandomStreamValues::Draws(values) | RandomStreamValues::Offsets(values) => values,
         }
     }
 }
 
 /// The state of a conversion.
 #[derive(Debug)]
-pub(crate) struct Import {
+pub(crate) struct ScheduleImport {
     /// The positional schedule, by stream name.
-    pub streams: BTreeMap<String, StreamValues>,
+    pub streams: BTreeMap<String, RandomStreamValues>,
     /// The named choices so far.
     pub recording: ChoiceLog,
 }

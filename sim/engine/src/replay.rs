@@ -9,7 +9,7 @@ use crate::time::{Duration, Time};
 
 /// An interned subject of choices, such as `app/0`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Subject(u32);
+pub(super) struct ChoiceSubject(u32);
 
 /// The value of a choice that a schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub enum DefaultChoice {
 /// The unit, default and range of a choice.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct ChoiceSpec {
-    unit: ValueUnit,
+    unit: ChoiceValueUnit,
     default: DefaultChoice,
     /// The inclusive bounds. Replayed values are clamped, since a schedule may come from another
     /// version of the scenario.
@@ -32,25 +32,25 @@ pub(super) struct ChoiceSpec {
 
 /// The unit of a choice's value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum ValueUnit {
+enum ChoiceValueUnit {
     Nanoseconds,
     One,
 }
 
-impl ValueUnit {
+impl ChoiceValueUnit {
     fn answer(self, value: u64) -> ChoiceValue {
         match self {
-            ValueUnit::Nanoseconds => ChoiceValue::Time(Duration(value)),
-            ValueUnit::One => ChoiceValue::Number(value),
+            ChoiceValueUnit::Nanoseconds => ChoiceValue::Time(Duration(value)),
+            ChoiceValueUnit::One => ChoiceValue::Number(value),
         }
     }
 
     fn value(self, answer: ChoiceValue) -> Option<u64> {
         match (self, answer) {
-            (ValueUnit::Nanoseconds, ChoiceValue::Time(time)) => Some(time.0),
-            (ValueUnit::One, ChoiceValue::Number(number)) => Some(number),
-            (ValueUnit::Nanoseconds, ChoiceValue::Number(_))
-            | (ValueUnit::One, ChoiceValue::Time(_)) => None,
+            (ChoiceValueUnit::Nanoseconds, ChoiceValue::Time(time)) => Some(time.0),
+            (ChoiceValueUnit::One, ChoiceValue::Number(number)) => Some(number),
+            (ChoiceValueUnit::Nanoseconds, ChoiceValue::Number(_))
+            | (ChoiceValueUnit::One, ChoiceValue::Time(_)) => None,
         }
     }
 }
@@ -58,29 +58,29 @@ impl ValueUnit {
 /// A [`ChoiceName`] without its topic, and with an interned subject.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct ChoiceKey {
-    subject: Subject,
+    subject: ChoiceSubject,
     part: Option<u32>,
     number: u32,
 }
 
 /// The number of draws so far, indexed by subject.
 #[derive(Debug, Default)]
-struct DrawCounts(Vec<SubjectCounts>);
+struct RandomDrawCounts(Vec<SubjectDrawCounts>);
 
 /// The number of draws about one subject, by part and topic.
 #[derive(Clone, Debug, Default)]
-struct SubjectCounts {
+struct SubjectDrawCounts {
     /// The number of each part, such as a connection, by its unique ID.
     parts: BTreeMap<u64, u32>,
     asked: BTreeMap<(Option<u32>, &'static str), u32>,
 }
 
-impl DrawCounts {
+impl RandomDrawCounts {
     /// Counts a draw and returns its key.
-    fn next_key(&mut self, subject: Subject, topic: ChoiceTopic) -> ChoiceKey {
+    fn next_key(&mut self, subject: ChoiceSubject, topic: ChoiceTopic) -> ChoiceKey {
         let index = subject.0 as usize;
         if self.0.len() <= index {
-            self.0.resize(index + 1, SubjectCounts::default());
+            self.0.resize(index + 1, SubjectDrawCounts::default());
         }
         let count = &mut self.0[index];
         let part = topic.part_of.map(|whole| {
@@ -101,17 +101,17 @@ impl DrawCounts {
 
 /// An interner of subject names.
 #[derive(Debug, Default)]
-pub(super) struct SubjectTable {
+pub(super) struct ChoiceSubjectTable {
     names: Vec<String>,
-    by_name: BTreeMap<String, Subject>,
+    by_name: BTreeMap<String, ChoiceSubject>,
 }
 
-impl SubjectTable {
-    pub fn number(&mut self, name: &str) -> Subject {
+impl ChoiceSubjectTable {
+    pub fn number(&mut self, name: &str) -> ChoiceSubject {
         if let Some(subject) = self.by_name.get(name) {
             return *subject;
         }
-        let subject = Subject(self.names.len() as u32);
+        let subject = ChoiceSubject(self.names.len() as u32);
         self.names.push(name.to_owned());
         self.by_name.insert(name.to_owned(), subject);
         subject
@@ -128,7 +128,7 @@ impl SubjectTable {
 }
 
 #[derive(Debug)]
-struct RecordEntry {
+struct ChoiceLogEntry {
     at: Time,
     key: ChoiceKey,
     what: &'static str,
@@ -139,14 +139,14 @@ struct RecordEntry {
 /// The non-default choices of a run, in order.
 #[derive(Debug, Default)]
 pub(super) struct ChoiceLog {
-    counts: DrawCounts,
-    entries: Vec<RecordEntry>,
+    counts: RandomDrawCounts,
+    entries: Vec<ChoiceLogEntry>,
 }
 
 impl ChoiceLog {
     pub fn record(
         &mut self,
-        (at, subject): (Time, Subject),
+        (at, subject): (Time, ChoiceSubject),
         topic: ChoiceTopic,
         spec: ChoiceSpec,
         value: u64,
@@ -155,7 +155,7 @@ impl ChoiceLog {
         let calm = spec.default_at(key.number);
         if value != calm {
             let [answer, calm] = [value, calm].map(|value| spec.unit.answer(value));
-            self.entries.push(RecordEntry {
+            self.entries.push(ChoiceLogEntry {
                 at,
                 key,
                 what: topic.what,
@@ -168,15 +168,15 @@ impl ChoiceLog {
     /// Counts a choice that takes its default, and returns that value.
     pub(crate) fn count_default(
         &mut self,
-        subject: Subject,
+        subject: ChoiceSubject,
         topic: ChoiceTopic,
         spec: ChoiceSpec,
     ) -> u64 {
         spec.default_at(self.counts.next_key(subject, topic).number)
     }
 
-    pub fn choices(self, subjects: &SubjectTable) -> Vec<RecordedChoice> {
-        let choice = |entry: RecordEntry| RecordedChoice {
+    pub fn choices(self, subjects: &ChoiceSubjectTable) -> Vec<RecordedChoice> {
+        let choice = |entry: ChoiceLogEntry| RecordedChoice {
             at: entry.at,
             name: subjects.choice(entry.key, entry.what),
             answer: entry.answer,
@@ -188,7 +188,7 @@ impl ChoiceLog {
 
 /// The source of the choices that a replayed schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Fallback {
+pub enum ReplayFallback {
     /// Their defaults.
     Calm,
     /// The seed.
@@ -199,7 +199,7 @@ pub enum Fallback {
 
 /// A choice of the replayed schedule.
 #[derive(Debug)]
-struct ReplayEntry {
+struct ReplayedChoice {
     what: String,
     answer: ChoiceValue,
     used: bool,
@@ -208,16 +208,20 @@ struct ReplayEntry {
 /// The state of a replay.
 #[derive(Debug)]
 pub(super) struct Replay {
-    fallback: Fallback,
-    counts: DrawCounts,
-    given: BTreeMap<ChoiceKey, Vec<ReplayEntry>>,
+    fallback: ReplayFallback,
+    counts: RandomDrawCounts,
+    given: BTreeMap<ChoiceKey, Vec<ReplayedChoice>>,
     /// Indexed by subject: `true` if the schedule has a choice for it.
     subjects: Vec<bool>,
 }
 
 impl Replay {
-    pub fn new(schedule: &Schedule, fallback: Fallback, subjects: &mut SubjectTable) -> Replay {
-        let mut given: BTreeMap<ChoiceKey, Vec<ReplayEntry>> = BTreeMap::new();
+    pub fn new(
+        schedule: &Schedule,
+        fallback: ReplayFallback,
+        subjects: &mut ChoiceSubjectTable,
+    ) -> Replay {
+        let mut given: BTreeMap<ChoiceKey, Vec<ReplayedChoice>> = BTreeMap::new();
         let mut with_any = Vec::new();
         for (name, answer) in &schedule.choices {
             let subject = subjects.number(&name.subject);
@@ -229,7 +233,7 @@ impl Replay {
                 part: name.part,
                 number: name.number,
             };
-            given.entry(key).or_default().push(ReplayEntry {
+            given.entry(key).or_default().push(ReplayedChoice {
                 what: name.what.clone(),
                 answer: *answer,
                 used: false,
@@ -237,7 +241,7 @@ impl Replay {
         }
         Replay {
             fallback,
-            counts: DrawCounts::default(),
+            counts: RandomDrawCounts::default(),
             given,
             subjects: with_any,
         }
@@ -246,7 +250,7 @@ impl Replay {
     /// Returns the value of a choice. `drawn` is the value that the seed gives.
     pub fn answer(
         &mut self,
-        subject: Subject,
+        subject: ChoiceSubject,
         topic: ChoiceTopic,
         spec: ChoiceSpec,
         drawn: u64,
@@ -272,14 +276,14 @@ impl Replay {
 
     fn fallback(&self, topic: ChoiceTopic, drawn: u64, default: u64) -> u64 {
         match self.fallback {
-            Fallback::Calm => default,
-            Fallback::SeededBut(topics) if topics.contains(&topic.what) => default,
-            Fallback::Seeded | Fallback::SeededBut(_) => drawn,
+            ReplayFallback::Calm => default,
+            ReplayFallback::SeededBut(topics) if topics.contains(&topic.what) => default,
+            ReplayFallback::Seeded | ReplayFallback::SeededBut(_) => drawn,
         }
     }
 
     /// Returns the choices that the run has not used, sorted.
-    pub fn unmet(&self, subjects: &SubjectTable) -> Vec<ChoiceName> {
+    pub fn unmet(&self, subjects: &ChoiceSubjectTable) -> Vec<ChoiceName> {
         let unmet = self.given.iter().flat_map(|(key, given)| {
             let given = given.iter().filter(|given| !given.used);
             given.map(|given| subjects.choice(*key, &given.what))
@@ -294,7 +298,7 @@ impl ChoiceSpec {
     /// Describes a choice of a number in `0..=most`.
     pub fn number(most: u64, default: DefaultChoice) -> ChoiceSpec {
         ChoiceSpec {
-            unit: ValueUnit::One,
+            unit: ChoiceValueUnit::One,
             default,
             range: (0, most),
         }
@@ -303,7 +307,7 @@ impl ChoiceSpec {
     /// Describes a choice of a duration in `shortest..=longest`.
     pub fn duration((shortest, longest): (Duration, Duration), default: Duration) -> ChoiceSpec {
         ChoiceSpec {
-            unit: ValueUnit::Nanoseconds,
+            unit: ChoiceValueUnit::Nanoseconds,
             default: DefaultChoice::Always(default.0),
             range: (shortest.0, longest.0),
         }

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 /// Upper bounds on clients and faults. Within them, every interleaving is explored.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Bounds {
+#[serde(rename = "Bounds")]
+pub struct ExplorationBounds {
     /// The number of clients.
     pub clients: u8,
     /// The number of commands per client.
@@ -19,9 +20,9 @@ pub struct Bounds {
     pub waits: u8,
 }
 
-impl Bounds {
+impl ExplorationBounds {
     /// No clients and no faults: only the scenario's own steps.
-    pub(crate) const NOTHING: Bounds = Bounds {
+    pub(crate) const NOTHING: ExplorationBounds = ExplorationBounds {
         clients: 0,
         commands: 0,
         losses: 0,
@@ -33,15 +34,15 @@ impl Bounds {
 /// The requested bounds. If `clients` or `commands` is `None`, increasing values are tried.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct RequestedBounds {
-    /// [`Bounds::clients`].
+    /// [`ExplorationBounds::clients`].
     pub clients: Option<u8>,
-    /// [`Bounds::commands`].
+    /// [`ExplorationBounds::commands`].
     pub commands: Option<u8>,
-    /// [`Bounds::losses`].
+    /// [`ExplorationBounds::losses`].
     pub losses: u8,
-    /// [`Bounds::crashes`].
+    /// [`ExplorationBounds::crashes`].
     pub crashes: u8,
-    /// [`Bounds::waits`].
+    /// [`ExplorationBounds::waits`].
     pub waits: u8,
 }
 
@@ -50,7 +51,7 @@ const DEFAULT_BOUNDS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
 
 impl RequestedBounds {
     /// Returns the bounds to explore in turn, until one exceeds the limits.
-    pub(crate) fn sequence(self) -> Vec<Bounds> {
+    pub(crate) fn sequence(self) -> Vec<ExplorationBounds> {
         let (clients, commands) = (self.clients, self.commands);
         let fits = |(c, n): &(u8, u8)| {
             clients.is_none_or(|clients| clients == *c)
@@ -60,7 +61,7 @@ impl RequestedBounds {
         if sizes.is_empty() || (clients.is_some() && commands.is_some()) {
             sizes = vec![(clients.unwrap_or(2), commands.unwrap_or(1))];
         }
-        let bounds = |(clients, commands)| Bounds {
+        let bounds = |(clients, commands)| ExplorationBounds {
             clients,
             commands,
             losses: self.losses,

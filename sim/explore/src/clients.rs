@@ -7,7 +7,7 @@ use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{CommandKind, Message, Value};
 
 use crate::transition::StateTransition;
-use crate::wire::{Opener, WireDirection};
+use crate::wire::{ConnectionDirection, ConnectionOpener};
 
 /// The time that a refused connection attempt takes. In reality it is one round trip, but then some
 /// libraries would retry thousands of times before anything else happened.
@@ -61,7 +61,7 @@ impl StateTransition<'_> {
         match effect {
             Effect::Dial(slot, address) => {
                 let host = HostId(self.state.nodes.len() as u32 + u32::from(client));
-                let opener = Opener::Client(client, slot);
+                let opener = ConnectionOpener::Client(client, slot);
                 let connected = (self.setting.plan.addresses.node(address))
                     .is_some_and(|to| self.connect(opener, host, to));
                 if connected {
@@ -73,17 +73,21 @@ impl StateTransition<'_> {
                 }
             }
             Effect::Send(slot, request) => {
-                if let Some(wire) = self.opened(Opener::Client(client, slot)) {
+                if let Some(wire) = self.opened(ConnectionOpener::Client(client, slot)) {
                     self.state.wires[wire].asked += 1;
-                    self.send(wire, WireDirection::Forward, Message::Request(request));
+                    self.send(
+                        wire,
+                        ConnectionDirection::Forward,
+                        Message::Request(request),
+                    );
                 }
             }
             Effect::Close(slot) => {
                 self.state
                     .failing
                     .retain(|(_, of, tried)| (*of, *tried) != (client, slot));
-                if let Some(wire) = self.opened(Opener::Client(client, slot)) {
-                    self.close(wire, WireDirection::Forward);
+                if let Some(wire) = self.opened(ConnectionOpener::Client(client, slot)) {
+                    self.close(wire, ConnectionDirection::Forward);
                 }
             }
             Effect::WakeAt(_) => {}
@@ -151,7 +155,7 @@ impl StateTransition<'_> {
     fn retire_client(&mut self, client: u8) {
         self.state.callers[usize::from(client)].left = true;
         for wire in &mut self.state.wires {
-            if matches!(wire.opener, Opener::Client(of, _) if of == client) {
+            if matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client) {
                 wire.queues.iter_mut().for_each(Vec::clear);
                 wire.has[0] = false;
             }

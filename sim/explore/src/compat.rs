@@ -1,8 +1,9 @@
 //! Former names of public items.
 
 pub mod root {
+    pub use crate::ExplorationBounds as Bounds;
     pub use crate::{
-        CheckVerdict as Explored, EarlyStop as Stopped, RequestedBounds as Asked,
+        CheckVerdict as Explored, EarlySearchStop as Stopped, RequestedBounds as Asked,
         SearchLimit as Limit,
     };
 }

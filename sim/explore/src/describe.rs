@@ -12,7 +12,7 @@ use crate::model::Exploration;
 use crate::setting::{ScriptedStep, UntimedScenario};
 use crate::state::SystemState;
 use crate::step::SearchStep;
-use crate::wire::{Opener, Payload, Wire, WireDirection};
+use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
 
 impl Exploration {
     /// Describes each step in one line, skipping handshake messages.
@@ -92,25 +92,30 @@ impl UntimedScenario {
         ClientId(before.sum::<u32>() + place as u32)
     }
 
-    fn host(&self, opener: Opener) -> HostId {
+    fn host(&self, opener: ConnectionOpener) -> HostId {
         match opener {
-            Opener::Node(node, _) => self.plan.node_host(node),
-            Opener::Client(client, _) => self.plan.client_host(self.client_id(client)),
+            ConnectionOpener::Node(node, _) => self.plan.node_host(node),
+            ConnectionOpener::Client(client, _) => self.plan.client_host(self.client_id(client)),
         }
     }
 
-    fn opener(&self, opener: Opener) -> String {
+    fn opener(&self, opener: ConnectionOpener) -> String {
         match opener {
-            Opener::Node(node, _) => self.plan.node_name(node).to_owned(),
-            Opener::Client(client, _) => self.client(client),
+            ConnectionOpener::Node(node, _) => self.plan.node_name(node).to_owned(),
+            ConnectionOpener::Client(client, _) => self.client(client),
         }
     }
 
-    fn delivered(&self, wire: &Wire, direction: WireDirection, now: Time) -> String {
+    fn delivered(
+        &self,
+        wire: &ExploredConnection,
+        direction: ConnectionDirection,
+        now: Time,
+    ) -> String {
         let (opener, to) = (self.host(wire.opener), self.plan.node_host(wire.to));
         let (from, to) = match direction {
-            WireDirection::Forward => (opener, to),
-            WireDirection::Backward => (to, opener),
+            ConnectionDirection::Forward => (opener, to),
+            ConnectionDirection::Backward => (to, opener),
         };
         let conn = ConnId {
             index: 0,
@@ -120,14 +125,14 @@ impl UntimedScenario {
             .first()
             .map(|item| item.what)
         {
-            Some(Payload::Message(message)) => TcpEvent::Delivered {
+            Some(InFlightPayload::Message(message)) => TcpEvent::Delivered {
                 conn,
                 from,
                 to,
                 sent_at: now,
                 message,
             },
-            Some(Payload::End(how)) => TcpEvent::Closed {
+            Some(InFlightPayload::End(how)) => TcpEvent::Closed {
                 conn,
                 from,
                 to,

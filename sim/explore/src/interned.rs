@@ -10,10 +10,10 @@ use xxhash_rust::xxh3::Xxh3Default;
 /// A copy-on-write value with a cached hash. States share it, because most steps leave it
 /// unchanged.
 #[derive(Clone, Debug)]
-pub(crate) struct Interned<T>(Arc<Fingerprinted<T>>);
+pub(crate) struct Interned<T>(Arc<FingerprintedValue<T>>);
 
 #[derive(Clone, Debug)]
-pub(crate) struct Fingerprinted<T> {
+pub(crate) struct FingerprintedValue<T> {
     value: T,
     /// The hash, or `None` if the value has changed since it was computed.
     fingerprint: Option<u64>,
@@ -21,7 +21,7 @@ pub(crate) struct Fingerprinted<T> {
 
 impl<T: Clone + Hash> Interned<T> {
     pub(crate) fn new(value: T) -> Interned<T> {
-        Interned(Arc::new(Fingerprinted {
+        Interned(Arc::new(FingerprintedValue {
             value,
             fingerprint: None,
         }))
@@ -64,7 +64,7 @@ impl<T: Clone + Hash> Interned<T> {
 }
 
 /// All interned values of one type, by hash.
-pub(crate) type InternTable<T> = BTreeMap<u64, Arc<Fingerprinted<T>>>;
+pub(crate) type InternTable<T> = BTreeMap<u64, Arc<FingerprintedValue<T>>>;
 
 fn hash_of(value: &impl Hash) -> u64 {
     let mut hasher = Xxh3Default::new();

@@ -56,8 +56,8 @@ mod transition;
 mod violations;
 mod wire;
 
-pub use bounds::{Bounds, RequestedBounds};
-pub use report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, SearchLimit};
+pub use bounds::{ExplorationBounds, RequestedBounds};
+pub use report::{CheckVerdict, Counterexample, EarlySearchStop, ExploreReport, SearchLimit};
 pub use search::{ExploreOptions, ExploreProgress, browse, explore};
 
 #[doc(hidden)]

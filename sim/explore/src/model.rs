@@ -13,14 +13,14 @@ use crate::interned::Interned;
 use crate::setting::{MAX_WRITES, START_TIME, UntimedScenario};
 use crate::state::{ClientSnapshot, ConfiguredServer, FaultBudget, NodeSnapshot, SystemState};
 use crate::step::SearchStep;
-use crate::transition::{Scratch, StateTransition, TransitionEvent};
-use crate::violations::{CHECKS, Violations};
-use crate::wire::{Wire, WireDirection};
+use crate::transition::{StateTransition, TransitionBuffers, TransitionEvent};
+use crate::violations::{CHECKS, ViolatedChecks};
+use crate::wire::{ConnectionDirection, ExploredConnection};
 
 /// The state space of a scenario within bounds.
 pub(crate) struct Exploration {
     pub setting: UntimedScenario,
-    scratch: Mutex<Scratch>,
+    scratch: Mutex<TransitionBuffers>,
     /// A bit for each check whose first violation has been reported.
     known: AtomicU8,
     checks: Vec<CheckId>,
@@ -121,7 +121,7 @@ impl Exploration {
         widths[depth] += 1;
     }
 
-    fn scratch(&self) -> MutexGuard<'_, Scratch> {
+    fn scratch(&self) -> MutexGuard<'_, TransitionBuffers> {
         self.scratch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -176,7 +176,7 @@ impl Model for Exploration {
         }
         let wires = || (0..).zip(&state.wires);
         for (index, wire) in wires() {
-            for direction in [WireDirection::Forward, WireDirection::Backward] {
+            for direction in [ConnectionDirection::Forward, ConnectionDirection::Backward] {
                 if !wire.queues[direction as usize].is_empty() {
                     steps.push(SearchStep::Deliver(index, direction));
                 }
@@ -204,7 +204,7 @@ impl Model for Exploration {
             steps.push(SearchStep::Wait);
         }
         if state.left.losses > 0 {
-            let whole = |wire: &Wire| !wire.cut && wire.has == [true, true];
+            let whole = |wire: &ExploredConnection| !wire.cut && wire.has == [true, true];
             steps.extend(
                 wires()
                     .filter(|(_, wire)| whole(wire))
@@ -256,7 +256,7 @@ impl Exploration {
         if !state.broken.has(check) {
             return true;
         }
-        let mut known = Violations::default();
+        let mut known = ViolatedChecks::default();
         known.add(check);
         self.known.fetch_or(known.word(), Ordering::Relaxed) & known.word() != 0
     }

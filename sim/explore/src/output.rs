@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use crate::setting::{START_TIME, ScriptedStep};
 use crate::step::SearchStep;
 use crate::timed_run::TimedInterleaving;
-use crate::wire::Opener;
+use crate::wire::ConnectionOpener;
 
 /// The latency of a segment that is not delayed on purpose.
 const LATENCY: Duration = Duration::micros(50);
@@ -108,8 +108,8 @@ impl TimedInterleaving<'_> {
                 SearchStep::Break(wire) => {
                     let wire = &self.path.before[index].wires[usize::from(wire)];
                     let from = match wire.opener {
-                        Opener::Node(node, _) => name(node).to_owned(),
-                        Opener::Client(client, _) => {
+                        ConnectionOpener::Node(node, _) => name(node).to_owned(),
+                        ConnectionOpener::Client(client, _) => {
                             self.names[usize::from(client)].clone().unwrap_or_default()
                         }
                     };

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::bounds::Bounds;
+use crate::bounds::ExplorationBounds;
 
 /// The result of model checking: `rebound explore --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -18,7 +18,7 @@ pub struct ExploreReport {
     /// The behaviour that nodes follow.
     pub behaviour: String,
     /// The bounds that were explored.
-    pub bounds: Bounds,
+    pub bounds: ExplorationBounds,
     /// The number of distinct states.
     pub states: u64,
     /// The greatest number of steps needed to reach a state.
@@ -28,7 +28,7 @@ pub struct ExploreReport {
     /// The reason for stopping, with an estimate of the remaining work. Missing if the search is
     /// complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<EarlyStop>,
+    pub stopped: Option<EarlySearchStop>,
     /// The result of each check.
     pub checks: Vec<CheckVerdict>,
     /// The parts of the scenario that the exploration ignores, with the reasons.
@@ -43,7 +43,7 @@ impl ExploreReport {
 /// The circumstances of a search that was stopped early.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Stopped", deny_unknown_fields)]
-pub struct EarlyStop {
+pub struct EarlySearchStop {
     /// The limit that stopped it.
     pub by: SearchLimit,
     /// The estimated number of states five steps deeper, extrapolated from the latest growth rate.
@@ -64,11 +64,11 @@ pub enum SearchLimit {
     Interrupt,
 }
 
-impl EarlyStop {
+impl EarlySearchStop {
     /// Estimates from the number of states at each depth. The last depth is incomplete.
-    pub(crate) fn new(by: SearchLimit, widths: &[u64]) -> EarlyStop {
+    pub(crate) fn new(by: SearchLimit, widths: &[u64]) -> EarlySearchStop {
         let [earlier @ .., before, last, _] = widths else {
-            return EarlyStop { by, estimate: None };
+            return EarlySearchStop { by, estimate: None };
         };
         let next = |width: &u64| {
             let wider = (u128::from(*width) * u128::from(*last)).checked_div((*before).into())?;
@@ -77,7 +77,7 @@ impl EarlyStop {
         // The last complete depth, the incomplete one, and five more.
         let ahead = std::iter::successors(Some(*last), next).take(7);
         let estimate = ahead.fold(earlier.iter().sum::<u64>() + before, u64::saturating_add);
-        EarlyStop {
+        EarlySearchStop {
             by,
             estimate: Some(estimate.max(widths.iter().sum())),
         }
@@ -99,7 +99,7 @@ pub struct CheckVerdict {
 #[serde(deny_unknown_fields)]
 pub struct Counterexample {
     /// The bounds within which it was found.
-    pub bounds: Bounds,
+    pub bounds: ExplorationBounds,
     /// A description of each step.
     pub steps: Vec<String>,
     /// A scenario that reproduces the violation in a timed run, independently of the seed. Null if
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn the_estimate_continues_the_last_whole_step() {
-        let estimate = |widths: &[u64]| EarlyStop::new(SearchLimit::States, widths).estimate;
+        let estimate = |widths: &[u64]| EarlySearchStop::new(SearchLimit::States, widths).estimate;
         assert_eq!(estimate(&[1, 2, 4, 3]), Some(511));
         assert_eq!(estimate(&[1, 8, 4, 1]), Some(16));
         assert_eq!(estimate(&[1, 10_000, 7]), Some(u64::MAX));

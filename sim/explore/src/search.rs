@@ -10,16 +10,16 @@ use std::time::Duration;
 use memory_stats::memory_stats;
 use rebound_batch::panics::catch_panic;
 use rebound_batch::verify::RunSpec;
-use rebound_batch::{Error, Observer, ShrinkOptions, shrink};
+use rebound_batch::{Error, ProgressListener, ShrinkOptions, shrink};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::Behaviour;
 use serde_json::Value;
 use stateright::{Checker, Model};
 
-use crate::bounds::{Bounds, RequestedBounds};
+use crate::bounds::{ExplorationBounds, RequestedBounds};
 use crate::model::Exploration;
-use crate::report::{CheckVerdict, Counterexample, EarlyStop, ExploreReport, SearchLimit};
+use crate::report::{CheckVerdict, Counterexample, EarlySearchStop, ExploreReport, SearchLimit};
 use crate::setting::UntimedScenario;
 use crate::step::SearchStep;
 use crate::timed_run::confirm;
@@ -46,7 +46,7 @@ pub struct ExploreOptions {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ExploreProgress {
     /// The bounds being explored.
-    pub bounds: Bounds,
+    pub bounds: ExplorationBounds,
     /// The number of distinct states so far.
     pub states: u64,
     /// The current depth, in steps.
@@ -58,10 +58,10 @@ const TICK: Duration = Duration::from_millis(50);
 
 /// The result of a search within one set of bounds.
 struct SearchOutcome {
-    bounds: Bounds,
+    bounds: ExplorationBounds,
     states: u64,
     depth: u64,
-    stopped: Option<EarlyStop>,
+    stopped: Option<EarlySearchStop>,
     broken: Vec<(CheckId, Counterexample)>,
 }
 
@@ -72,9 +72,9 @@ struct SearchOutcome {
 /// If the scenario cannot be explored, or the model panics.
 pub fn explore(
     options: &ExploreOptions,
-    observer: &mut dyn Observer<ExploreProgress>,
+    observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<ExploreReport, Error> {
-    let first = UntimedScenario::new(&options.plan, options.behaviour, Bounds::NOTHING);
+    let first = UntimedScenario::new(&options.plan, options.behaviour, ExplorationBounds::NOTHING);
     let first = first.map_err(Error::Input)?;
     let mut wanted: Vec<CheckId> = first.checks().collect();
     if let Some(check) = options.check {
@@ -168,7 +168,7 @@ fn search(
     options: &ExploreOptions,
     setting: UntimedScenario,
     checks: &[CheckId],
-    observer: &mut dyn Observer<ExploreProgress>,
+    observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<SearchOutcome, Error> {
     let bounds = setting.bounds;
     let halt = Arc::new(AtomicBool::new(false));
@@ -206,7 +206,7 @@ fn search(
     })?;
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
-    let stopped = halted.then(|| EarlyStop::new(limit, &model.widths()));
+    let stopped = halted.then(|| EarlySearchStop::new(limit, &model.widths()));
     model.lift_limit();
     let discoveries = checker.discoveries();
     let mut broken = Vec::new();

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::client::{ClientSpec, Pace};
+use rebound_sim::client::{ClientSpec, WorkloadPace};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Action, Plan, StepTiming, TimelineItem};
 use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
 use rebound_sim::world::client_specs;
 
-use crate::bounds::Bounds;
+use crate::bounds::ExplorationBounds;
 use crate::state::{NodeSnapshot, SystemState};
 use crate::violations::CHECKS;
 
@@ -42,7 +42,7 @@ pub(crate) struct UntimedScenario {
     pub callers: Vec<ExploredClient>,
     /// The scripted steps, each with its index in the timeline.
     pub steps: Vec<(usize, ScriptedStep)>,
-    pub bounds: Bounds,
+    pub bounds: ExplorationBounds,
     /// The time without a step after which unfinished work counts as stuck.
     pub stuck_after: Duration,
     /// Enables partial-order reduction.
@@ -67,7 +67,7 @@ impl UntimedScenario {
     pub(crate) fn new(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
-        bounds: Bounds,
+        bounds: ExplorationBounds,
     ) -> Result<UntimedScenario, String> {
         let whole = |what: &str| {
             Err(format!(
@@ -183,7 +183,11 @@ fn scripted_steps(action: &Action) -> Option<Vec<ScriptedStep>> {
 }
 
 /// Returns the clients, dealt round-robin from the groups and sorted by group.
-fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<ExploredClient> {
+fn callers(
+    plan: &Plan,
+    behaviour: &'static Behaviour,
+    bounds: ExplorationBounds,
+) -> Vec<ExploredClient> {
     let groups = plan.groups.len();
     let mut places: Vec<usize> = match groups {
         0 => Vec::new(),
@@ -202,7 +206,7 @@ fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Ex
 }
 
 /// Returns each group's specification, reduced to sequential commands on one key.
-fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<ClientSpec> {
+fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: ExplorationBounds) -> Vec<ClientSpec> {
     let mut plan = plan.clone();
     for group in &mut plan.groups {
         let workload = &mut group.workload;
@@ -211,7 +215,7 @@ fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Clie
         workload.pipeline = 1;
         workload.connections = 1;
         workload.commands = Some(bounds.commands.into());
-        workload.pace = Pace::Closed {
+        workload.pace = WorkloadPace::Closed {
             workers: 1,
             think: Duration::ZERO,
         };
@@ -220,7 +224,11 @@ fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Clie
 }
 
 /// Returns an error message if the clients have too many command sequences or writes.
-fn check_size(plan: &Plan, callers: &[ExploredClient], bounds: Bounds) -> Option<String> {
+fn check_size(
+    plan: &Plan,
+    callers: &[ExploredClient],
+    bounds: ExplorationBounds,
+) -> Option<String> {
     let (clients, commands) = (callers.len() as u64, u64::from(bounds.commands));
     callers.iter().find_map(|caller| {
         let kinds = caller.specs.len() as u64;

@@ -9,15 +9,15 @@ use rebound_sim::valkey::{Config, Server, Snapshots, WriteId};
 use xxhash_rust::xxh3::Xxh3Default;
 
 use crate::interned::{InternTable, Interned};
-use crate::violations::Violations;
-use crate::wire::{Wire, WireState};
+use crate::violations::ViolatedChecks;
+use crate::wire::{ExploredConnection, ExploredConnectionState};
 
 /// The intern tables for all components of a state.
 #[derive(Default)]
 pub(crate) struct InternTables {
     processes: InternTable<ConfiguredServer>,
     clients: InternTable<Client>,
-    wires: InternTable<WireState>,
+    wires: InternTable<ExploredConnectionState>,
     snapshots: InternTable<Snapshots>,
 }
 
@@ -72,7 +72,7 @@ pub(crate) struct SystemState {
     pub(crate) now: Time,
     pub(crate) nodes: Vec<NodeSnapshot>,
     pub(crate) callers: Vec<ClientSnapshot>,
-    pub(crate) wires: Vec<Wire>,
+    pub(crate) wires: Vec<ExploredConnection>,
     /// The connection attempts that will fail: the time, the client and its slot.
     pub(crate) failing: Vec<(Time, u8, ConnSlot)>,
     pub(crate) snapshots: Interned<Snapshots>,
@@ -85,7 +85,7 @@ pub(crate) struct SystemState {
     pub(crate) several_since: Option<Time>,
     /// A bit for each acknowledged write.
     pub(crate) acknowledged: u64,
-    pub(crate) broken: Violations,
+    pub(crate) broken: ViolatedChecks,
     /// The hash of all fields above.
     fingerprint: u64,
     /// The number of steps that led here. It is not part of the state's identity.
@@ -110,7 +110,7 @@ impl SystemState {
             until: Time::NEVER,
             several_since: None,
             acknowledged: 0,
-            broken: Violations::default(),
+            broken: ViolatedChecks::default(),
             fingerprint: 0,
             depth: 0,
         }

@@ -2,7 +2,7 @@
 
 use rebound_sim::valkey::NodeId;
 
-use crate::wire::WireDirection;
+use crate::wire::ConnectionDirection;
 
 /// An atomic step.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -17,7 +17,7 @@ pub(crate) enum SearchStep {
         program: u32,
     },
     /// The next segment of a connection arrives.
-    Deliver(u8, WireDirection),
+    Deliver(u8, ConnectionDirection),
     /// The next step of the scenario's timeline.
     Scripted,
     /// A connection breaks.

@@ -10,7 +10,7 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, behaviour_named, load};
 use stateright::{Checker, Model};
 
-use crate::bounds::{Bounds, RequestedBounds};
+use crate::bounds::{ExplorationBounds, RequestedBounds};
 use crate::model::Exploration;
 use crate::report::ExploreReport;
 use crate::search::{ExploreOptions, explore};
@@ -88,21 +88,21 @@ fn a_broken_connection_makes_two_primaries() {
 
 #[test]
 fn partial_order_reduction_preserves_violations() {
-    let nothing = Bounds {
+    let nothing = ExplorationBounds {
         clients: 1,
         commands: 1,
-        ..Bounds::NOTHING
+        ..ExplorationBounds::NOTHING
     };
     let more = [
-        Bounds {
+        ExplorationBounds {
             losses: 1,
             ..nothing
         },
-        Bounds {
+        ExplorationBounds {
             crashes: 1,
             ..nothing
         },
-        Bounds {
+        ExplorationBounds {
             waits: 1,
             ..nothing
         },
@@ -123,7 +123,12 @@ fn partial_order_reduction_preserves_violations() {
 }
 
 /// Returns the violated checks and the number of states.
-fn found(name: &str, behaviour: &str, bounds: Bounds, reduced: bool) -> (Vec<&'static str>, usize) {
+fn found(
+    name: &str,
+    behaviour: &str,
+    bounds: ExplorationBounds,
+    reduced: bool,
+) -> (Vec<&'static str>, usize) {
     let behaviour = behaviour_named(behaviour).expect("a behaviour");
     let mut setting = UntimedScenario::new(&plan(name), behaviour, bounds).expect("explorable");
     setting.reduced = reduced;
@@ -162,10 +167,10 @@ fn too_many_writes_or_sequences_are_refused() {
     let refused = |change: fn(&mut Workload)| {
         let mut plan = (*plan("clean-failover")).clone();
         change(&mut plan.groups[0].workload);
-        let bounds = Bounds {
+        let bounds = ExplorationBounds {
             clients: 8,
             commands: 8,
-            ..Bounds::NOTHING
+            ..ExplorationBounds::NOTHING
         };
         let behaviour = plan.behaviour;
         UntimedScenario::new(&Arc::new(plan), behaviour, bounds).err()

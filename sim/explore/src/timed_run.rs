@@ -10,10 +10,10 @@ use std::sync::Arc;
 use rebound_batch::panics::catch_panic;
 use rebound_engine::{ChoiceName, ChoiceValue, Duration, Schedule, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::scenario::parse;
-use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
+use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::Message;
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ use crate::setting::{START_TIME, UntimedScenario};
 use crate::state::SystemState;
 use crate::step::SearchStep;
 use crate::transition::TransitionEvent;
-use crate::wire::{Opener, Payload, WireDirection};
+use crate::wire::{ConnectionDirection, ConnectionOpener, InFlightPayload};
 
 /// The intervals between consecutive steps to try, in turn.
 const GAPS: [Duration; 3] = [
@@ -71,12 +71,12 @@ pub(crate) fn confirm(
 
 /// A sink that records the connections and messages of a run.
 #[derive(Default)]
-struct SendLog {
+struct SentMessageLog {
     dialled: Vec<(HostId, HostId, ConnId)>,
-    sent: Vec<Sending>,
+    sent: Vec<OutgoingMessage>,
 }
 
-impl Sink for SendLog {
+impl Sink for SentMessageLog {
     fn wants(&self) -> TraceLevel {
         TraceLevel::Sendings
     }
@@ -87,22 +87,22 @@ impl Sink for SendLog {
         }
     }
 
-    fn sent(&mut self, sending: &Sending) {
+    fn sent(&mut self, sending: &OutgoingMessage) {
         self.sent.push(*sending);
     }
 }
 
 /// Returns a runner for `scenario` that stops after `events` events.
-fn runner(scenario: &Value, events: u64) -> Option<Runner> {
+fn runner(scenario: &Value, events: u64) -> Option<ScenarioRunner> {
     let mut plan = parse(&scenario.to_string(), "explored.json").ok()?;
     plan.limits.max_events = plan.limits.max_events.min(events);
     let behaviour = plan.behaviour;
-    Some(Runner::new(Arc::new(plan), behaviour))
+    Some(ScenarioRunner::new(Arc::new(plan), behaviour))
 }
 
 /// Runs with `choices`. Returns `None` if the model panics.
-fn follow(runner: &mut Runner, choices: &Schedule) -> Option<(RunReport, SendLog)> {
-    let mut log = SendLog::default();
+fn follow(runner: &mut ScenarioRunner, choices: &Schedule) -> Option<(RunReport, SentMessageLog)> {
+    let mut log = SentMessageLog::default();
     let report = catch_panic(|| runner.follow(0, choices, &mut log)).ok()?;
     Some((report, log))
 }
@@ -122,19 +122,22 @@ fn kind(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64)
     }
 }
 
-fn is_alike(one: Payload, other: Payload) -> bool {
+fn is_alike(one: InFlightPayload, other: InFlightPayload) -> bool {
     match (one, other) {
-        (Payload::Message(one), Payload::Message(other)) => kind(one) == kind(other),
-        (Payload::End(_), Payload::End(_)) => true,
-        (Payload::Message(_), Payload::End(_)) | (Payload::End(_), Payload::Message(_)) => false,
+        (InFlightPayload::Message(one), InFlightPayload::Message(other)) => {
+            kind(one) == kind(other)
+        }
+        (InFlightPayload::End(_), InFlightPayload::End(_)) => true,
+        (InFlightPayload::Message(_), InFlightPayload::End(_))
+        | (InFlightPayload::End(_), InFlightPayload::Message(_)) => false,
     }
 }
 
 /// A segment that must arrive at the time `at`.
-struct PlannedArrival {
+struct PlannedSegmentArrival {
     wire: u32,
-    direction: WireDirection,
-    what: Payload,
+    direction: ConnectionDirection,
+    what: InFlightPayload,
     /// The number of earlier payloads with the same key.
     number: usize,
     /// The approximate time of sending.
@@ -231,11 +234,11 @@ impl<'t> TimedInterleaving<'t> {
 
     /// Returns the segments that steps deliver, and the undelivered ones, which arrive after the
     /// end.
-    fn arrivals(&self) -> Vec<PlannedArrival> {
+    fn arrivals(&self) -> Vec<PlannedSegmentArrival> {
         // The segments in flight, by connection and direction.
-        let mut in_flight: BTreeMap<(u32, WireDirection), VecDeque<PlannedArrival>> =
+        let mut in_flight: BTreeMap<(u32, ConnectionDirection), VecDeque<PlannedSegmentArrival>> =
             BTreeMap::new();
-        let mut sent: Vec<(u32, WireDirection, Payload)> = Vec::new();
+        let mut sent: Vec<(u32, ConnectionDirection, InFlightPayload)> = Vec::new();
         let mut arrivals = Vec::new();
         let end = self.times.last().map_or(START_TIME, |last| *last) + LATE_ARRIVAL;
         let first = self
@@ -259,23 +262,22 @@ impl<'t> TimedInterleaving<'t> {
             match *events {
                 TransitionEvent::Made(..) => {}
                 TransitionEvent::Sent(wire, direction, what, first) => {
-                    let matching = |other: &&(u32, WireDirection, Payload)| {
+                    let matching = |other: &&(u32, ConnectionDirection, InFlightPayload)| {
                         (other.0, other.1) == (wire, direction) && is_alike(other.2, what)
                     };
                     let number = sent.iter().filter(matching).count();
                     sent.push((wire, direction, what));
                     if first {
-                        in_flight
-                            .entry((wire, direction))
-                            .or_default()
-                            .push_back(PlannedArrival {
+                        in_flight.entry((wire, direction)).or_default().push_back(
+                            PlannedSegmentArrival {
                                 wire,
                                 direction,
                                 what,
                                 number,
                                 sent: at,
                                 at: end,
-                            });
+                            },
+                        );
                     }
                 }
                 TransitionEvent::Arrived(wire, direction, what) => {
@@ -283,7 +285,8 @@ impl<'t> TimedInterleaving<'t> {
                     // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
                         if segment.what == what {
-                            arrivals.extend(is_step.then_some(PlannedArrival { at, ..segment }));
+                            arrivals
+                                .extend(is_step.then_some(PlannedSegmentArrival { at, ..segment }));
                             break;
                         }
                         arrivals.push(segment);
@@ -302,7 +305,11 @@ impl<'t> TimedInterleaving<'t> {
     }
 
     /// Returns the name of the delay choice for a segment, and its time of sending.
-    fn segment(&self, arrival: &PlannedArrival, log: &SendLog) -> Option<(ChoiceName, Time)> {
+    fn segment(
+        &self,
+        arrival: &PlannedSegmentArrival,
+        log: &SentMessageLog,
+    ) -> Option<(ChoiceName, Time)> {
         let events = self
             .path
             .first
@@ -327,8 +334,8 @@ impl<'t> TimedInterleaving<'t> {
             .filter(|(from, other, _)| *from == opener && *other == to_host);
         let (_, _, conn) = *dialled.clone().nth(part)?;
         let (sender, what) = match arrival.direction {
-            WireDirection::Forward => (opener, "forward-delay"),
-            WireDirection::Backward => (to_host, "backward-delay"),
+            ConnectionDirection::Forward => (opener, "forward-delay"),
+            ConnectionDirection::Backward => (to_host, "backward-delay"),
         };
         let sent = log
             .sent
@@ -337,11 +344,11 @@ impl<'t> TimedInterleaving<'t> {
         let mut instants: Vec<Time> = sent.clone().map(|sent| sent.at).collect();
         instants.dedup();
         let at = match arrival.what {
-            Payload::Message(message) => {
+            InFlightPayload::Message(message) => {
                 let mut matching = sent.filter(|sent| kind(sent.message) == kind(message));
                 matching.nth(arrival.number)?.at
             }
-            Payload::End(_) => {
+            InFlightPayload::End(_) => {
                 instants.push(arrival.sent);
                 arrival.sent
             }
@@ -361,10 +368,10 @@ impl<'t> TimedInterleaving<'t> {
     }
 
     /// Returns the run's host for `opener`. Clients are numbered in the order in which they start.
-    fn host(&self, opener: Opener) -> HostId {
+    fn host(&self, opener: ConnectionOpener) -> HostId {
         match opener {
-            Opener::Node(node, _) => HostId(node.0.into()),
-            Opener::Client(client, _) => {
+            ConnectionOpener::Node(node, _) => HostId(node.0.into()),
+            ConnectionOpener::Client(client, _) => {
                 let begun = self.path.begun.iter();
                 let index = begun.take_while(|other| **other != client).count();
                 HostId(self.setting.plan.nodes.len() as u32 + index as u32)

@@ -9,7 +9,7 @@ use rebound_sim::valkey::{FailoverState, Message, NodeId, WriteId};
 use crate::setting::MAX_WRITES;
 use crate::state::{ClientSnapshot, NodeSnapshot, SystemState};
 use crate::transition::StateTransition;
-use crate::wire::{Opener, Payload, Wire, WireDirection};
+use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
 
 impl SystemState {
     /// Returns whether a command or a failover is in progress.
@@ -92,15 +92,15 @@ impl StateTransition<'_> {
         loop {
             self.settle();
             let wires = &self.state.wires;
-            let carries = |direction: WireDirection| {
+            let carries = |direction: ConnectionDirection| {
                 wires
                     .iter()
                     .position(move |wire| !wire.queues[direction as usize].is_empty())
             };
-            if let Some(wire) = carries(WireDirection::Forward) {
-                self.deliver(wire, WireDirection::Forward);
-            } else if let Some(wire) = carries(WireDirection::Backward) {
-                self.deliver(wire, WireDirection::Backward);
+            if let Some(wire) = carries(ConnectionDirection::Forward) {
+                self.deliver(wire, ConnectionDirection::Forward);
+            } else if let Some(wire) = carries(ConnectionDirection::Backward) {
+                self.deliver(wire, ConnectionDirection::Backward);
             } else if self.state.next_timer() <= end {
                 self.timers(self.state.next_timer());
             } else {
@@ -113,12 +113,12 @@ impl StateTransition<'_> {
     /// Returns a delivery that affects only its receiver and so can happen at once: delaying it is
     /// equivalent to delaying its consequences. This does not hold while a timer or a fault could
     /// still intervene.
-    pub(crate) fn commuting_delivery(&self) -> Option<(usize, WireDirection)> {
+    pub(crate) fn commuting_delivery(&self) -> Option<(usize, ConnectionDirection)> {
         if !self.setting.reduced || !self.state.left.is_spent() {
             return None;
         }
-        let find = |(index, wire): (usize, &Wire)| {
-            let direction = [WireDirection::Forward, WireDirection::Backward]
+        let find = |(index, wire): (usize, &ExploredConnection)| {
+            let direction = [ConnectionDirection::Forward, ConnectionDirection::Backward]
                 .into_iter()
                 .find(|direction| {
                     wire.is_handshake_next(*direction) || self.is_awaited(wire, *direction)
@@ -129,19 +129,19 @@ impl StateTransition<'_> {
     }
 
     /// Returns whether the next delivery is the only reply that a client is waiting for.
-    fn is_awaited(&self, wire: &Wire, direction: WireDirection) -> bool {
+    fn is_awaited(&self, wire: &ExploredConnection, direction: ConnectionDirection) -> bool {
         match wire.opener {
-            Opener::Client(client, _) if direction == WireDirection::Backward => {
+            ConnectionOpener::Client(client, _) if direction == ConnectionDirection::Backward => {
                 let first = wire.queues[direction as usize]
                     .first()
                     .map(|item| item.what);
                 let own = self.state.wires.iter().filter(|wire| {
-                    matches!(wire.opener, Opener::Client(of, _) if of == client && wire.has[0])
+                    matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client && wire.has[0])
                 });
-                matches!(first, Some(Payload::Message(Message::Reply { .. })))
+                matches!(first, Some(InFlightPayload::Message(Message::Reply { .. })))
                     && own.map(|wire| u32::from(wire.asked)).sum::<u32>() == 1
             }
-            Opener::Client(..) | Opener::Node(..) => false,
+            ConnectionOpener::Client(..) | ConnectionOpener::Node(..) => false,
         }
     }
 

@@ -2,24 +2,29 @@
 
 use std::collections::VecDeque;
 
-use rebound_engine::{Chooser, DefaultChoice, Duration, Fallback, Schedule, StreamId, Time};
+use rebound_engine::{
+    DefaultChoice, Duration, RandomChooser, ReplayFallback, Schedule, StreamId, Time,
+};
 use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client;
 use rebound_sim::valkey::{
-    AddressBook, Command, ConnSlot, Effect, HostClock, Input, Message, NodeId, Payloads,
-    RandomSource, Request, Server, StartMode, Tag, Turn,
+    AddressBook, Command, ConnSlot, Effect, EventLoopTurn, HostClock, Input, Message,
+    MessagePayloads, NodeId, RandomSource, Request, RequestTag, Server, StartMode,
 };
 
 use crate::setting::{ScriptedStep, UntimedScenario};
 use crate::state::{ConfiguredServer, InternTables, NodeSnapshot, SystemState};
 use crate::step::SearchStep;
-use crate::wire::{Opener, Payload, Wire, WireDirection, WireState};
+use crate::wire::{
+    ConnectionDirection, ConnectionOpener, ExploredConnection, ExploredConnectionState,
+    InFlightPayload,
+};
 
 /// Scratch space for transitions. It is not part of any state.
-pub(crate) struct Scratch {
-    pub chooser: Chooser,
+pub(crate) struct TransitionBuffers {
+    pub chooser: RandomChooser,
     pub stream: StreamId,
-    pub payloads: Payloads,
+    pub payloads: MessagePayloads,
     node_effects: Vec<Effect>,
     pub client_effects: Vec<client::Effect>,
     interned: InternTables,
@@ -29,15 +34,15 @@ pub(crate) struct Scratch {
     pub events: Option<Vec<TransitionEvent>>,
 }
 
-impl Default for Scratch {
-    fn default() -> Scratch {
-        let mut chooser = Chooser::default();
+impl Default for TransitionBuffers {
+    fn default() -> TransitionBuffers {
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream("exploration");
-        chooser.follow(&Schedule::default(), Fallback::Calm);
-        Scratch {
+        chooser.follow(&Schedule::default(), ReplayFallback::Calm);
+        TransitionBuffers {
             chooser,
             stream,
-            payloads: Payloads::default(),
+            payloads: MessagePayloads::default(),
             node_effects: Vec::new(),
             client_effects: Vec::new(),
             interned: InternTables::default(),
@@ -50,11 +55,11 @@ impl Default for Scratch {
 /// An event on a connection, which is identified by its number.
 #[derive(Copy, Clone, Debug)]
 pub(crate) enum TransitionEvent {
-    Made(u32, Opener, NodeId),
+    Made(u32, ConnectionOpener, NodeId),
     /// The flag is set if the payload starts a segment.
-    Sent(u32, WireDirection, Payload, bool),
+    Sent(u32, ConnectionDirection, InFlightPayload, bool),
     /// A segment arrived. The payload is its first.
-    Arrived(u32, WireDirection, Payload),
+    Arrived(u32, ConnectionDirection, InFlightPayload),
 }
 
 /// A source of randomness that always gives the default.
@@ -72,12 +77,12 @@ impl RandomSource for DefaultChoices {
 /// A step in progress.
 pub(crate) struct StateTransition<'m> {
     pub setting: &'m UntimedScenario,
-    pub scratch: &'m mut Scratch,
+    pub scratch: &'m mut TransitionBuffers,
     pub state: &'m mut SystemState,
     /// Inputs that clients receive within this step.
     pub client_inputs: VecDeque<(u8, client::Input)>,
     /// The connections on which the current process has already sent, in this turn.
-    sent_this_turn: Vec<(usize, WireDirection)>,
+    sent_this_turn: Vec<(usize, ConnectionDirection)>,
     /// Set if anything happened besides the passing of time.
     pub busy: bool,
 }
@@ -85,7 +90,7 @@ pub(crate) struct StateTransition<'m> {
 impl<'m> StateTransition<'m> {
     pub(crate) fn new(
         setting: &'m UntimedScenario,
-        scratch: &'m mut Scratch,
+        scratch: &'m mut TransitionBuffers,
         state: &'m mut SystemState,
     ) -> StateTransition<'m> {
         StateTransition {
@@ -164,7 +169,8 @@ impl<'m> StateTransition<'m> {
             ScriptedStep::Operator(node, commands) => {
                 for (order, command) in commands.into_iter().enumerate() {
                     if self.state.nodes[usize::from(node.0)].up {
-                        self.server(node).operator(Tag::own(order as u32), command);
+                        self.server(node)
+                            .operator(RequestTag::own(order as u32), command);
                     }
                 }
             }
@@ -211,7 +217,7 @@ impl<'m> StateTransition<'m> {
         self.effects(node);
     }
 
-    fn with_turn(&mut self, node: NodeId, act: impl FnOnce(&mut Server, &mut Turn<'_>)) {
+    fn with_turn(&mut self, node: NodeId, act: impl FnOnce(&mut Server, &mut EventLoopTurn<'_>)) {
         let ConfiguredServer { server, config } =
             self.state.nodes[usize::from(node.0)].process.make_mut();
         let scratch = &mut *self.scratch;
@@ -244,16 +250,16 @@ impl<'m> StateTransition<'m> {
         match effect {
             Effect::Send(slot, message) => {
                 if let Some(wire) = self.accepted(node, slot) {
-                    self.send(wire, WireDirection::Backward, message);
+                    self.send(wire, ConnectionDirection::Backward, message);
                 }
             }
             Effect::Close(slot) => {
                 if let Some(wire) = self.accepted(node, slot) {
-                    self.close(wire, WireDirection::Backward);
+                    self.close(wire, ConnectionDirection::Backward);
                 }
             }
             Effect::Dial(link, to) => {
-                let opener = Opener::Node(node, link);
+                let opener = ConnectionOpener::Node(node, link);
                 let host = HostId(node.0.into());
                 let made = (self.setting.plan.addresses.node(to))
                     .is_some_and(|to| self.connect(opener, host, to));
@@ -265,15 +271,15 @@ impl<'m> StateTransition<'m> {
                 self.server(node).deliver(input);
             }
             Effect::LinkSend(link, message) => {
-                if let Some(wire) = self.opened(Opener::Node(node, link))
+                if let Some(wire) = self.opened(ConnectionOpener::Node(node, link))
                     && !self.absorb_repeated_ack(wire, message)
                 {
-                    self.send(wire, WireDirection::Forward, message);
+                    self.send(wire, ConnectionDirection::Forward, message);
                 }
             }
             Effect::LinkClose(link) => {
-                if let Some(wire) = self.opened(Opener::Node(node, link)) {
-                    self.close(wire, WireDirection::Forward);
+                if let Some(wire) = self.opened(ConnectionOpener::Node(node, link)) {
+                    self.close(wire, ConnectionDirection::Forward);
                 }
             }
             Effect::Panic => self.kill(node, CloseReason::Reset),
@@ -313,26 +319,32 @@ impl<'m> StateTransition<'m> {
     }
 
     fn accepted(&self, node: NodeId, slot: ConnSlot) -> Option<usize> {
-        let is = |wire: &Wire| wire.to == node && wire.slot == slot && wire.has[1];
+        let is = |wire: &ExploredConnection| wire.to == node && wire.slot == slot && wire.has[1];
         self.state.wires.iter().position(is)
     }
 
-    pub(crate) fn opened(&self, opener: Opener) -> Option<usize> {
-        let is = |wire: &Wire| wire.opener == opener && wire.has[0];
+    pub(crate) fn opened(&self, opener: ConnectionOpener) -> Option<usize> {
+        let is = |wire: &ExploredConnection| wire.opener == opener && wire.has[0];
         self.state.wires.iter().position(is)
     }
 
     /// Queues a message. Messages that one turn sends in one direction share a segment.
-    pub(crate) fn send(&mut self, wire: usize, direction: WireDirection, message: Message) {
+    pub(crate) fn send(&mut self, wire: usize, direction: ConnectionDirection, message: Message) {
         self.busy = true;
         let first = !self.sent_this_turn.contains(&(wire, direction));
         if first {
             self.sent_this_turn.push((wire, direction));
         }
-        self.put(wire, direction, Payload::Message(message), first);
+        self.put(wire, direction, InFlightPayload::Message(message), first);
     }
 
-    fn put(&mut self, wire: usize, direction: WireDirection, what: Payload, first: bool) {
+    fn put(
+        &mut self,
+        wire: usize,
+        direction: ConnectionDirection,
+        what: InFlightPayload,
+        first: bool,
+    ) {
         let wire = &mut self.state.wires[wire];
         wire.send(direction, what, first);
         let number = wire.number;
@@ -342,17 +354,27 @@ impl<'m> StateTransition<'m> {
     /// Breaks a connection. Its data in flight is lost, and each end sees the reset in a step of
     /// its own.
     fn break_wire(&mut self, wire: usize) {
-        for direction in [WireDirection::Forward, WireDirection::Backward] {
+        for direction in [ConnectionDirection::Forward, ConnectionDirection::Backward] {
             self.state.wires[wire].direction(direction).clear();
-            self.put(wire, direction, Payload::End(CloseReason::Reset), true);
+            self.put(
+                wire,
+                direction,
+                InFlightPayload::End(CloseReason::Reset),
+                true,
+            );
         }
         self.state.wires[wire].cut = true;
     }
 
     /// Closes the end that sends in direction `direction`.
-    pub(crate) fn close(&mut self, wire: usize, direction: WireDirection) {
+    pub(crate) fn close(&mut self, wire: usize, direction: ConnectionDirection) {
         self.busy = true;
-        self.put(wire, direction, Payload::End(CloseReason::Fin), true);
+        self.put(
+            wire,
+            direction,
+            InFlightPayload::End(CloseReason::Fin),
+            true,
+        );
         self.state.wires[wire].leave(direction);
     }
 
@@ -368,7 +390,7 @@ impl<'m> StateTransition<'m> {
     }
 
     /// Opens a connection instantly. Returns `false` if it is refused.
-    pub(crate) fn connect(&mut self, opener: Opener, host: HostId, to: NodeId) -> bool {
+    pub(crate) fn connect(&mut self, opener: ConnectionOpener, host: HostId, to: NodeId) -> bool {
         self.busy = true;
         let node = &mut self.state.nodes[usize::from(to.0)];
         if !node.up {
@@ -380,50 +402,52 @@ impl<'m> StateTransition<'m> {
         };
         self.scratch.made += 1;
         let number = self.scratch.made;
-        self.state.wires.push(Wire::new(opener, to, slot, number));
+        self.state
+            .wires
+            .push(ExploredConnection::new(opener, to, slot, number));
         self.record_event(TransitionEvent::Made(number, opener, to));
         true
     }
 
     /// Delivers the next segment in one direction.
-    pub(crate) fn deliver(&mut self, wire: usize, direction: WireDirection) {
+    pub(crate) fn deliver(&mut self, wire: usize, direction: ConnectionDirection) {
         let carried = self.state.wires[wire].take(direction);
-        let Wire { number, ref state } = self.state.wires[wire];
-        let WireState {
+        let ExploredConnection { number, ref state } = self.state.wires[wire];
+        let ExploredConnectionState {
             opener, to, slot, ..
         } = *state.get();
         self.record_event(TransitionEvent::Arrived(number, direction, carried[0]));
         for what in carried {
-            if let Payload::End(_) = what {
+            if let InFlightPayload::End(_) = what {
                 self.state.wires[wire].has[1 - direction as usize] = false;
             }
             match (direction, opener) {
-                (WireDirection::Forward, _) => {
+                (ConnectionDirection::Forward, _) => {
                     let input = match what {
-                        Payload::Message(Message::Request(request)) => {
+                        InFlightPayload::Message(Message::Request(request)) => {
                             Input::Request(slot, request)
                         }
-                        Payload::Message(_) => continue,
-                        Payload::End(how) => Input::Closed(slot, how),
+                        InFlightPayload::Message(_) => continue,
+                        InFlightPayload::End(how) => Input::Closed(slot, how),
                     };
                     self.server(to).deliver(input);
                 }
-                (WireDirection::Backward, Opener::Node(node, link)) => {
+                (ConnectionDirection::Backward, ConnectionOpener::Node(node, link)) => {
                     let input = match what {
-                        Payload::Message(message) => Input::LinkMessage(link, message),
-                        Payload::End(_) => Input::LinkClosed(link),
+                        InFlightPayload::Message(message) => Input::LinkMessage(link, message),
+                        InFlightPayload::End(_) => Input::LinkClosed(link),
                     };
                     self.server(node).deliver(input);
                 }
-                (WireDirection::Backward, Opener::Client(client, slot)) => {
+                (ConnectionDirection::Backward, ConnectionOpener::Client(client, slot)) => {
                     let input = match what {
-                        Payload::Message(Message::Reply { tag, reply }) => {
+                        InFlightPayload::Message(Message::Reply { tag, reply }) => {
                             let wire = &mut self.state.wires[wire];
                             wire.asked = wire.asked.saturating_sub(1);
                             client::Input::Reply(slot, tag, reply)
                         }
-                        Payload::Message(_) => continue,
-                        Payload::End(how) => client::Input::Closed(slot, how),
+                        InFlightPayload::Message(_) => continue,
+                        InFlightPayload::End(how) => client::Input::Closed(slot, how),
                     };
                     self.client_inputs.push_back((client, input));
                 }
@@ -442,14 +466,14 @@ impl<'m> StateTransition<'m> {
         server.crash(config);
         for index in 0..self.state.wires.len() {
             let wire = &self.state.wires[index];
-            let opened = matches!(wire.opener, Opener::Node(opener, _) if opener == node);
+            let opened = matches!(wire.opener, ConnectionOpener::Node(opener, _) if opener == node);
             let ends = [
-                (WireDirection::Forward, opened),
-                (WireDirection::Backward, wire.to == node),
+                (ConnectionDirection::Forward, opened),
+                (ConnectionDirection::Backward, wire.to == node),
             ];
             for (direction, own) in ends {
                 if own && self.state.wires[index].has[direction as usize] {
-                    self.put(index, direction, Payload::End(how), true);
+                    self.put(index, direction, InFlightPayload::End(how), true);
                     self.state.wires[index].leave(direction);
                 }
             }

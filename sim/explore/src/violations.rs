@@ -13,16 +13,16 @@ pub(crate) const CHECKS: [CheckId; 5] = [
 
 /// The set of checks that a state violates. A violation is permanent.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Violations(u8);
+pub(crate) struct ViolatedChecks(u8);
 
-impl Violations {
+impl ViolatedChecks {
     fn bit(check: CheckId) -> u8 {
         let index = CHECKS.iter().position(|other| *other == check);
         index.map_or(0, |index| 1 << index)
     }
 
     pub(crate) fn add(&mut self, check: CheckId) {
-        self.0 |= Violations::bit(check);
+        self.0 |= ViolatedChecks::bit(check);
     }
 
     /// Returns the set as bits, indexed like [`CHECKS`].
@@ -31,6 +31,6 @@ impl Violations {
     }
 
     pub(crate) fn has(self, check: CheckId) -> bool {
-        self.0 & Violations::bit(check) != 0
+        self.0 & ViolatedChecks::bit(check) != 0
     }
 }

@@ -4,22 +4,22 @@ use std::ops::{Deref, DerefMut};
 
 use rebound_net::CloseReason;
 use rebound_sim::client;
-use rebound_sim::valkey::{Command, ConnSlot, LinkNo, Message, NodeId, Reply, Tag};
+use rebound_sim::valkey::{Command, ConnSlot, Message, NodeId, PrimaryLinkId, Reply, RequestTag};
 
 use crate::interned::Interned;
 
 /// The end that opened a connection, with its own handle for it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Opener {
+pub(crate) enum ConnectionOpener {
     /// A replica, or a node that is about to become one.
-    Node(NodeId, LinkNo),
+    Node(NodeId, PrimaryLinkId),
     /// A client, by its index.
     Client(u8, client::ConnSlot),
 }
 
 /// A direction of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum WireDirection {
+pub(crate) enum ConnectionDirection {
     /// From the opener.
     Forward,
     /// To the opener.
@@ -28,7 +28,7 @@ pub(crate) enum WireDirection {
 
 /// A message or a close that is in flight.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Payload {
+pub(crate) enum InFlightPayload {
     Message(Message),
     /// The end of the connection.
     End(CloseReason),
@@ -37,22 +37,22 @@ pub(crate) enum Payload {
 /// A queued payload. `joined` is set if it shares a segment with the previous one.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct QueuedPayload {
-    pub what: Payload,
+    pub what: InFlightPayload,
     pub joined: bool,
 }
 
 /// A connection.
 #[derive(Clone, Debug)]
-pub(crate) struct Wire {
+pub(crate) struct ExploredConnection {
     /// A serial number for traces. It is not part of the state's identity.
     pub number: u32,
-    pub state: Interned<WireState>,
+    pub state: Interned<ExploredConnectionState>,
 }
 
 /// The hashed state of a connection.
 #[derive(Clone, Debug, Hash)]
-pub(crate) struct WireState {
-    pub opener: Opener,
+pub(crate) struct ExploredConnectionState {
+    pub opener: ConnectionOpener,
     pub to: NodeId,
     /// The handle of the accepting node.
     pub slot: ConnSlot,
@@ -68,23 +68,28 @@ pub(crate) struct WireState {
     pub acked: u64,
 }
 
-impl Deref for Wire {
-    type Target = WireState;
+impl Deref for ExploredConnection {
+    type Target = ExploredConnectionState;
 
-    fn deref(&self) -> &WireState {
+    fn deref(&self) -> &ExploredConnectionState {
         self.state.get()
     }
 }
 
-impl DerefMut for Wire {
-    fn deref_mut(&mut self) -> &mut WireState {
+impl DerefMut for ExploredConnection {
+    fn deref_mut(&mut self) -> &mut ExploredConnectionState {
         self.state.make_mut()
     }
 }
 
-impl Wire {
-    pub(crate) fn new(opener: Opener, to: NodeId, slot: ConnSlot, number: u32) -> Wire {
-        let state = WireState {
+impl ExploredConnection {
+    pub(crate) fn new(
+        opener: ConnectionOpener,
+        to: NodeId,
+        slot: ConnSlot,
+        number: u32,
+    ) -> ExploredConnection {
+        let state = ExploredConnectionState {
             opener,
             to,
             slot,
@@ -94,22 +99,22 @@ impl Wire {
             asked: 0,
             acked: 0,
         };
-        Wire {
+        ExploredConnection {
             number,
             state: Interned::new(state),
         }
     }
 }
 
-impl WireState {
+impl ExploredConnectionState {
     /// Closes the end that sends in direction `direction`, and drops the data addressed to it.
-    pub(crate) fn leave(&mut self, direction: WireDirection) {
+    pub(crate) fn leave(&mut self, direction: ConnectionDirection) {
         self.has[direction as usize] = false;
         self.queues[1 - direction as usize].clear();
     }
 
     /// Returns the queue of one direction.
-    pub(crate) fn direction(&mut self, direction: WireDirection) -> &mut Vec<QueuedPayload> {
+    pub(crate) fn direction(&mut self, direction: ConnectionDirection) -> &mut Vec<QueuedPayload> {
         &mut self.queues[direction as usize]
     }
 
@@ -125,24 +130,35 @@ impl WireState {
 
     /// Returns whether the next delivery is part of a handshake, which affects only this
     /// connection.
-    pub(crate) fn is_handshake_next(&self, direction: WireDirection) -> bool {
+    pub(crate) fn is_handshake_next(&self, direction: ConnectionDirection) -> bool {
         let first = self.queues[direction as usize]
             .first()
             .map(|item| item.what);
         match (first, self.opener) {
-            (Some(Payload::Message(Message::Request(request))), _) => is_handshake(request.command),
-            (Some(Payload::Message(Message::Reply { reply, .. })), Opener::Node(..)) => {
+            (Some(InFlightPayload::Message(Message::Request(request))), _) => {
+                is_handshake(request.command)
+            }
+            (
+                Some(InFlightPayload::Message(Message::Reply { reply, .. })),
+                ConnectionOpener::Node(..),
+            ) => {
                 matches!(reply, Reply::Ok | Reply::Pong)
             }
-            (Some(Payload::Message(Message::Reply { tag, .. })), Opener::Client(..)) => {
-                tag == GREETING
-            }
-            (Some(Payload::Message(_) | Payload::End(_)) | None, _) => false,
+            (
+                Some(InFlightPayload::Message(Message::Reply { tag, .. })),
+                ConnectionOpener::Client(..),
+            ) => tag == GREETING,
+            (Some(InFlightPayload::Message(_) | InFlightPayload::End(_)) | None, _) => false,
         }
     }
 
     /// Queues a payload, unless it cannot arrive. `first` starts a new segment.
-    pub(crate) fn send(&mut self, direction: WireDirection, what: Payload, first: bool) {
+    pub(crate) fn send(
+        &mut self,
+        direction: ConnectionDirection,
+        what: InFlightPayload,
+        first: bool,
+    ) {
         let is_open = self.has[1 - direction as usize] && !self.cut;
         if is_open {
             self.direction(direction).push(QueuedPayload {
@@ -153,7 +169,7 @@ impl WireState {
     }
 
     /// Removes and returns the next segment.
-    pub(crate) fn take(&mut self, direction: WireDirection) -> Vec<Payload> {
+    pub(crate) fn take(&mut self, direction: ConnectionDirection) -> Vec<InFlightPayload> {
         let items = self.direction(direction);
         let more = items.iter().skip(1).take_while(|item| item.joined).count();
         items.drain(..1 + more).map(|item| item.what).collect()
@@ -161,7 +177,7 @@ impl WireState {
 }
 
 /// The tag of a client's handshake command.
-const GREETING: Tag = Tag::own(0);
+const GREETING: RequestTag = RequestTag::own(0);
 
 fn is_handshake(command: Command) -> bool {
     matches!(

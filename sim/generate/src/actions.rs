@@ -2,15 +2,15 @@
 
 use serde_json::{Value, json};
 
-use crate::Backend;
+use crate::ScenarioBackend;
 use crate::draw::Draw;
 use crate::network::ends;
 use crate::servers::{RandomServers, Topology};
-use crate::times::PhaseTimes;
+use crate::times::RunPhaseTimes;
 
 /// Returns a timeline: nearly always a command that starts a failover, and some items that disturb
 /// it.
-pub(crate) fn timeline(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw) -> Value {
+pub(crate) fn timeline(servers: &RandomServers, times: RunPhaseTimes, draw: &mut Draw) -> Value {
     let mut items = Vec::new();
     let mut failover_at = None;
     if !draw.once_in(8) {
@@ -27,7 +27,11 @@ pub(crate) fn timeline(servers: &RandomServers, times: PhaseTimes, draw: &mut Dr
 }
 
 /// Returns the optional faults, for half of all scenarios.
-pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw) -> Option<Value> {
+pub(crate) fn faults(
+    servers: &RandomServers,
+    times: RunPhaseTimes,
+    draw: &mut Draw,
+) -> Option<Value> {
     if draw.once_in(2) {
         return None;
     }
@@ -59,7 +63,7 @@ pub(crate) fn faults(servers: &RandomServers, times: PhaseTimes, draw: &mut Draw
 /// timed items fall within the second around it.
 fn item(
     servers: &RandomServers,
-    times: PhaseTimes,
+    times: RunPhaseTimes,
     failover_at: Option<u64>,
     draw: &mut Draw,
 ) -> Value {
@@ -78,7 +82,7 @@ fn item(
         _ => fault(servers, draw),
     };
     let mut lasts = draw.between(1, 500);
-    if (servers.backend, servers.kind) == (Backend::RealServers, Topology::Cluster) {
+    if (servers.backend, servers.kind) == (ScenarioBackend::RealServers, Topology::Cluster) {
         // Long enough to exceed the node timeout, so that other nodes consider it failed.
         lasts *= 8;
     }
@@ -169,8 +173,10 @@ fn fault(servers: &RandomServers, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let ends = ends(servers, draw);
     let kinds: &[&str] = match servers.backend {
-        Backend::Model => &FAULTS,
-        Backend::RealServers => &["cut", "clog", "spike", "reset", "refuse", "pause", "crash"],
+        ScenarioBackend::Model => &FAULTS,
+        ScenarioBackend::RealServers => {
+            &["cut", "clog", "spike", "reset", "refuse", "pause", "crash"]
+        }
     };
     fault_of(draw.one_of(kinds), node, ends, draw)
 }

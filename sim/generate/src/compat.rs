@@ -1,18 +1,18 @@
 //! Former names of public items.
 
 use crate::Draw;
-use crate::swarm::{Injection, Injector, Scene};
+use crate::swarm::{FaultInjection, FaultInjector, StableRoleInterval};
 
-impl Injector {
+impl FaultInjector {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `companion_injections`")]
     pub fn company(
         &self,
-        injection: &Injection,
-        scene: &Scene,
+        injection: &FaultInjection,
+        scene: &StableRoleInterval,
         outside_failover: bool,
         draw: &mut Draw,
-    ) -> Vec<Injection> {
+    ) -> Vec<FaultInjection> {
         self.companion_injections(injection, scene, outside_failover, draw)
     }
 }
@@ -23,7 +23,8 @@ pub mod parts {
 
 pub mod swarm {
     pub use crate::swarm::{
-        Injection as Disturbance, InjectionTiming as Aim, Injector as Swarm,
-        SENTINEL_DECISIONS as SENTINEL_DECIDES, TargetSide as Side,
+        FaultInjection as Disturbance, FaultInjector as Swarm, InjectionTargetNode as Side,
+        InjectionTiming as Aim, SENTINEL_DECISIONS as SENTINEL_DECIDES,
     };
+    pub use crate::swarm::{StableRoleInterval as Scene, SwarmFaultKind as Feature};
 }

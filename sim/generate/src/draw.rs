@@ -1,17 +1,17 @@
 //! A seeded random stream.
 
-use rebound_engine::{Chooser, StreamId};
+use rebound_engine::{RandomChooser, StreamId};
 
 /// A deterministic stream of random values.
 pub struct Draw {
-    chooser: Chooser,
+    chooser: RandomChooser,
     stream: StreamId,
 }
 
 impl Draw {
     /// Creates the stream named `part` for `seed`. Streams with different names are independent.
     pub fn of(seed: u64, part: &str) -> Draw {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream(part);
         chooser.reset(seed);
         Draw { chooser, stream }

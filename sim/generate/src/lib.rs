@@ -34,31 +34,31 @@ pub use draw::Draw;
 pub use smallest::smallest;
 
 use servers::RandomServers;
-use times::PhaseTimes;
+use times::RunPhaseTimes;
 
 /// Returns the scenario of `seed`. It is valid and small: a run takes tens of thousands of events.
 pub fn scenario(seed: u64) -> Value {
-    generate(seed, Backend::Model)
+    generate(seed, ScenarioBackend::Model)
 }
 
 /// Returns a scenario that real servers support in full. It lasts only a few seconds, because they
 /// run in real time.
 pub fn drivable(seed: u64) -> Value {
-    generate(seed, Backend::RealServers)
+    generate(seed, ScenarioBackend::RealServers)
 }
 
 /// The backend that a scenario is generated for.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum Backend {
+enum ScenarioBackend {
     Model,
     /// Only features that real servers support.
     RealServers,
 }
 
-fn generate(seed: u64, backend: Backend) -> Value {
+fn generate(seed: u64, backend: ScenarioBackend) -> Value {
     let draw = |part| Draw::of(seed, part);
     let servers = RandomServers::draw(backend, &mut draw("servers"));
-    let times = PhaseTimes::draw(&servers, &mut draw("times"));
+    let times = RunPhaseTimes::draw(&servers, &mut draw("times"));
     let mut scenario = servers.fields();
     scenario["name"] = json!(format!("random-{seed}"));
     scenario["phases"] = times.phases();
@@ -68,7 +68,7 @@ fn generate(seed: u64, backend: Backend) -> Value {
     scenario["clients"] = clients::groups(&servers, &mut draw("clients"));
     scenario["timeline"] = actions::timeline(&servers, times, &mut draw("timeline"));
     // A live run is compared with many model runs, so its faults must not depend on the seed.
-    if backend == Backend::Model
+    if backend == ScenarioBackend::Model
         && let Some(faults) = actions::faults(&servers, times, &mut draw("faults"))
     {
         scenario["faults"] = faults;

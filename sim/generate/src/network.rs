@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::Backend;
+use crate::ScenarioBackend;
 use crate::draw::Draw;
 use crate::servers::{RandomServers, Topology};
 
@@ -12,7 +12,7 @@ pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value>
         return None;
     }
     let mut network = json!({});
-    let for_the_model = servers.backend == Backend::Model;
+    let for_the_model = servers.backend == ScenarioBackend::Model;
     if draw.once_in(2) {
         network["latency"] = latency(servers.backend, draw);
     }
@@ -38,11 +38,11 @@ pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value>
 }
 
 /// Returns a latency. Constant ones make events coincide, and distributions reorder them.
-fn latency(backend: Backend, draw: &mut Draw) -> Value {
+fn latency(backend: ScenarioBackend, draw: &mut Draw) -> Value {
     let low = draw.between(1, 3_000);
     let high = low + draw.between(0, 9_000);
     match draw.between(0, 3) {
-        _ if backend == Backend::RealServers => {
+        _ if backend == ScenarioBackend::RealServers => {
             json!(draw.one_of(&["500us", "2ms", "10ms", "40ms"]))
         }
         0 => json!(draw.one_of(&["0", "100us", "1ms", "40ms"])),
@@ -61,8 +61,10 @@ fn path(servers: &RandomServers, draw: &mut Draw) -> Value {
     if draw.once_in(3) {
         let latency = latency(servers.backend, draw);
         path["backward"] = match servers.backend {
-            Backend::Model => json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)}),
-            Backend::RealServers => json!({"latency": latency}),
+            ScenarioBackend::Model => {
+                json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)})
+            }
+            ScenarioBackend::RealServers => json!({"latency": latency}),
         };
     }
     path

@@ -1,9 +1,9 @@
 //! Random deployments: topology, server versions, configuration and Sentinel.
 
-use rebound_sim::valkey::{BEHAVIOURS, Behaviour, ClientGuard};
+use rebound_sim::valkey::{BEHAVIOURS, Behaviour, RedirectLoopGuard};
 use serde_json::{Map, Value, json};
 
-use crate::Backend;
+use crate::ScenarioBackend;
 use crate::draw::Draw;
 
 /// The kind of deployment.
@@ -25,7 +25,7 @@ pub(crate) struct RandomNode {
 
 /// The servers of a scenario.
 pub(crate) struct RandomServers {
-    pub(crate) backend: Backend,
+    pub(crate) backend: ScenarioBackend,
     pub(crate) kind: Topology,
     pub(crate) nodes: Vec<RandomNode>,
     pub(crate) keys_per_tag: u64,
@@ -35,11 +35,13 @@ pub(crate) struct RandomServers {
 }
 
 impl RandomServers {
-    pub(crate) fn draw(backend: Backend, draw: &mut Draw) -> RandomServers {
+    pub(crate) fn draw(backend: ScenarioBackend, draw: &mut Draw) -> RandomServers {
         let kind = match (backend, draw.between(0, 9)) {
-            (Backend::RealServers, 0..8) | (Backend::Model, 0..6) => Topology::Standalone,
-            (Backend::RealServers, _) | (Backend::Model, 6..8) => Topology::Cluster,
-            (Backend::Model, _) => Topology::Sentinel,
+            (ScenarioBackend::RealServers, 0..8) | (ScenarioBackend::Model, 0..6) => {
+                Topology::Standalone
+            }
+            (ScenarioBackend::RealServers, _) | (ScenarioBackend::Model, 6..8) => Topology::Cluster,
+            (ScenarioBackend::Model, _) => Topology::Sentinel,
         };
         let nodes = match kind {
             Topology::Standalone | Topology::Sentinel => standalone(backend, draw),
@@ -48,11 +50,11 @@ impl RandomServers {
         let keys_per_tag = draw.between(1, 4);
         let mut shared = json!({});
         let config = match backend {
-            Backend::Model => {
+            ScenarioBackend::Model => {
                 shared["behaviour"] = json!(behaviour(draw).name);
                 config(kind, draw)
             }
-            Backend::RealServers => Some(real_config(kind, draw)),
+            ScenarioBackend::RealServers => Some(real_config(kind, draw)),
         };
         if let Some(config) = config {
             shared["config"] = config;
@@ -112,7 +114,7 @@ impl RandomServers {
 
 /// Returns one to four nodes: usually a primary and its replica, sometimes a chain, rarely a second
 /// primary.
-fn standalone(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
+fn standalone(backend: ScenarioBackend, draw: &mut Draw) -> Vec<RandomNode> {
     let count = [1, 2, 2, 2, 2, 3, 3, 4][draw.between(0, 7) as usize];
     let above = |place: usize, draw: &mut Draw| match place {
         0 => None,
@@ -128,17 +130,17 @@ fn standalone(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
 }
 
 /// Returns one to four shards with up to two replicas each, but at most eight real servers.
-fn cluster(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
+fn cluster(backend: ScenarioBackend, draw: &mut Draw) -> Vec<RandomNode> {
     let one =
         |index, primary, draw: &mut Draw| node(backend, Topology::Cluster, index, primary, draw);
     let shards = match backend {
-        Backend::Model => draw.between(1, 4),
-        Backend::RealServers => draw.between(2, 4),
+        ScenarioBackend::Model => draw.between(1, 4),
+        ScenarioBackend::RealServers => draw.between(2, 4),
     } as usize;
     let mut nodes: Vec<RandomNode> = (0..shards).map(|place| one(place, None, draw)).collect();
     for shard in 0..shards {
         for _ in 0..draw.between(0, 2) {
-            if backend == Backend::Model || nodes.len() < 8 {
+            if backend == ScenarioBackend::Model || nodes.len() < 8 {
                 nodes.push(one(nodes.len(), Some(shard), draw));
             }
         }
@@ -147,17 +149,17 @@ fn cluster(backend: Backend, draw: &mut Draw) -> Vec<RandomNode> {
 }
 
 fn node(
-    backend: Backend,
+    backend: ScenarioBackend,
     kind: Topology,
     index: usize,
     replica_of: Option<usize>,
     draw: &mut Draw,
 ) -> RandomNode {
     let mut overrides = json!({});
-    if backend == Backend::Model {
+    if backend == ScenarioBackend::Model {
         let own = draw.once_in(6).then(|| behaviour(draw));
         // A client-side remedy cannot be set for one node.
-        if let Some(own) = own.filter(|own| own.client_guard == ClientGuard::AsLibrary) {
+        if let Some(own) = own.filter(|own| own.client_guard == RedirectLoopGuard::AsLibrary) {
             overrides["behaviour"] = json!(own.name);
         }
         if draw.once_in(6)

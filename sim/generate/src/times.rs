@@ -2,35 +2,35 @@
 
 use serde_json::{Value, json};
 
-use crate::Backend;
+use crate::ScenarioBackend;
 use crate::draw::Draw;
 use crate::servers::{RandomServers, Topology};
 
 /// The phases of a run, in milliseconds.
 #[derive(Copy, Clone)]
-pub(crate) struct PhaseTimes {
+pub(crate) struct RunPhaseTimes {
     pub(crate) faults_until: u64,
     pub(crate) load_until: u64,
     settle_within: u64,
 }
 
-impl PhaseTimes {
+impl RunPhaseTimes {
     /// Draws phases that are just long enough for this kind of deployment to fail over.
-    pub(crate) fn draw(servers: &RandomServers, draw: &mut Draw) -> PhaseTimes {
+    pub(crate) fn draw(servers: &RandomServers, draw: &mut Draw) -> RunPhaseTimes {
         let faults_until = match (servers.backend, servers.kind) {
             // Long enough that the harness's polling delay is small in comparison.
-            (Backend::RealServers, Topology::Cluster) => draw.between(4_000, 7_000),
-            (Backend::RealServers, _) => draw.between(2_000, 3_500),
-            (Backend::Model, Topology::Standalone) => draw.between(600, 2_000),
-            (Backend::Model, Topology::Cluster) => draw.between(1_000, 4_000),
-            (Backend::Model, Topology::Sentinel) => draw.between(1_500, 12_000),
+            (ScenarioBackend::RealServers, Topology::Cluster) => draw.between(4_000, 7_000),
+            (ScenarioBackend::RealServers, _) => draw.between(2_000, 3_500),
+            (ScenarioBackend::Model, Topology::Standalone) => draw.between(600, 2_000),
+            (ScenarioBackend::Model, Topology::Cluster) => draw.between(1_000, 4_000),
+            (ScenarioBackend::Model, Topology::Sentinel) => draw.between(1_500, 12_000),
         };
-        PhaseTimes {
+        RunPhaseTimes {
             faults_until,
             load_until: faults_until + draw.between(0, 800),
             settle_within: match servers.backend {
-                Backend::RealServers => draw.between(1_000, 2_000),
-                Backend::Model => draw.between(1_000, 12_000),
+                ScenarioBackend::RealServers => draw.between(1_000, 2_000),
+                ScenarioBackend::Model => draw.between(1_000, 12_000),
             },
         }
     }

@@ -36,7 +36,7 @@ pub(crate) type KeyEffects = Vec<(u32, KeyEffect)>;
 
 /// An operation with its interval.
 #[derive(Clone, Debug)]
-pub(crate) struct KeyedCall {
+pub(crate) struct KeyedOperation {
     pub(crate) invoked: Time,
     /// `Time::NEVER` if the outcome is unknown.
     pub(crate) returned: Time,
@@ -53,7 +53,7 @@ pub(crate) fn text<'a>(value: &'a Edn<'static>) -> Option<&'a str> {
 
 /// The index of an operation that cannot be linearized, and the values that the keys could have had
 /// at that point.
-pub(crate) struct FailurePoint {
+pub(crate) struct LinearizationFailure {
     pub(crate) last: usize,
     pub(crate) possible: Vec<Vec<Edn<'static>>>,
 }

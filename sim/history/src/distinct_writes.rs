@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{FailurePoint, KeyEffect, KeyedCall};
-use crate::search::Undecided;
+use crate::call::{KeyEffect, KeyedOperation, LinearizationFailure};
+use crate::search::SearchLimitReached;
 use crate::single::{
     Action, Operation, Value, first_violation, is_linearizable, prefix_until, prepare,
 };
@@ -15,7 +15,7 @@ use crate::values::{ValueId, ValueTable};
 
 /// Converts the calls, or returns `None` if they need the general search.
 pub(crate) fn operations(
-    calls: &[KeyedCall],
+    calls: &[KeyedOperation],
     initial: ValueId,
     values: &ValueTable,
 ) -> Option<Vec<Operation>> {
@@ -43,7 +43,7 @@ pub(crate) fn operations(
         Some(number) if counter => Value::Number(number),
         Some(_) | None => Value::Foreign,
     };
-    let operation = |(call, effect): (&KeyedCall, &KeyEffect)| {
+    let operation = |(call, effect): (&KeyedOperation, &KeyEffect)| {
         let action = match effect {
             KeyEffect::Read(value) => Action::Read(read(*value)),
             KeyEffect::Write(ValueId::NIL) => Action::Remove,
@@ -66,7 +66,7 @@ pub(crate) fn operations(
     calls.iter().zip(&effects).map(operation).collect()
 }
 
-fn one_effect(call: &KeyedCall) -> Option<KeyEffect> {
+fn one_effect(call: &KeyedOperation) -> Option<KeyEffect> {
     match &call.action[..] {
         [(_, effect)] => Some(*effect),
         _ => None,
@@ -88,7 +88,7 @@ fn number_of(value: &Edn<'_>) -> Option<u32> {
 pub(crate) fn check(
     all: &[Operation],
     values: &ValueTable,
-) -> Result<Option<FailurePoint>, Undecided> {
+) -> Result<Option<LinearizationFailure>, SearchLimitReached> {
     let fine = is_linearizable(&without_indexes(prepare(all)))?;
     Ok((!fine).then(|| explain_violation(all, values)))
 }
@@ -99,7 +99,7 @@ fn without_indexes(prepared: Vec<(usize, Operation)>) -> Vec<Operation> {
 
 /// Finds the first violation of a non-linearizable history, and the values that a read in its place
 /// could have returned.
-fn explain_violation(all: &[Operation], values: &ValueTable) -> FailurePoint {
+fn explain_violation(all: &[Operation], values: &ValueTable) -> LinearizationFailure {
     let last = first_violation(all);
     let ends = all[last].returned;
     let mut history = all.to_vec();
@@ -113,7 +113,7 @@ fn explain_violation(all: &[Operation], values: &ValueTable) -> FailurePoint {
         Value::Text(number) => vec![values.get(ValueId::from_number(number)).clone()],
         Value::Number(number) => vec![Edn::Int(i64::from(number))],
     });
-    FailurePoint {
+    LinearizationFailure {
         last,
         possible: named.collect(),
     }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
-use crate::record::RecordType;
-use crate::search::{Boundary, boundaries};
+use crate::record::HistoryRecordType;
+use crate::search::{OperationBoundary, boundaries};
 use crate::single::{Action, Operation, Value};
 
 /// An operation of a run, with the labels for its export.
@@ -42,28 +42,30 @@ pub fn to_edn(operations: &[RecordedOperation]) -> String {
         let returned = operations[*index].operation.returned;
         returned == Time::NEVER
     });
-    let boundaries = boundaries.iter().map(|&Boundary { at, ends, index }| {
-        (
-            at,
-            if ends {
-                RecordType::Ok
-            } else {
-                RecordType::Invoke
-            },
-            index,
-        )
-    });
-    let boundaries = boundaries.chain(lost.map(|index| (last, RecordType::Info, index)));
+    let boundaries = boundaries
+        .iter()
+        .map(|&OperationBoundary { at, ends, index }| {
+            (
+                at,
+                if ends {
+                    HistoryRecordType::Ok
+                } else {
+                    HistoryRecordType::Invoke
+                },
+                index,
+            )
+        });
+    let boundaries = boundaries.chain(lost.map(|index| (last, HistoryRecordType::Info, index)));
     for (number, (at, kind, index)) in boundaries.enumerate() {
         match kind {
-            RecordType::Invoke => {
+            HistoryRecordType::Invoke => {
                 processes[index] = free.pop_first().unwrap_or(begun);
                 begun = begun.max(processes[index] + 1);
             }
-            RecordType::Ok => {
+            HistoryRecordType::Ok => {
                 free.insert(processes[index]);
             }
-            RecordType::Fail | RecordType::Info => {}
+            HistoryRecordType::Fail | HistoryRecordType::Info => {}
         }
         let process = processes[index];
         text.push_str(&format_record(
@@ -81,10 +83,10 @@ fn format_record(
     number: usize,
     at: Time,
     process: u32,
-    kind: RecordType,
+    kind: HistoryRecordType,
     one: &RecordedOperation,
 ) -> String {
-    let completed = kind == RecordType::Ok;
+    let completed = kind == HistoryRecordType::Ok;
     let step = match one.operation.action {
         Action::Read(value) => format!(":r {} {}", one.key, format_read(value, completed)),
         Action::Write(value) => format!(":w {} \"{value}\"", one.key),

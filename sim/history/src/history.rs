@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use clojure_reader::edn::{self, Edn};
 use rebound_engine::Time;
 
-use crate::call::{KeyEffect, KeyEffects, KeyedCall};
+use crate::call::{KeyEffect, KeyEffects, KeyedOperation};
 use crate::error::ParseError;
 use crate::object::{ObjectKind, is_keyed, pair};
 use crate::parse::records;
-use crate::record::{HistoryRecord, RecordType, abbreviate, checked_value, truncate, untagged};
+use crate::record::{
+    HistoryRecord, HistoryRecordType, abbreviate, checked_value, truncate, untagged,
+};
 use crate::values::{ValueId, ValueTable};
 
 /// Options for [`History::read`].
@@ -59,7 +61,7 @@ pub struct History {
     pub(crate) keys: Vec<Edn<'static>>,
     pub(crate) values: ValueTable,
     /// The operations that observed a value or may have changed one.
-    pub(crate) calls: Vec<KeyedCall>,
+    pub(crate) calls: Vec<KeyedOperation>,
     /// Parallel to `calls`.
     pub(crate) summaries: Vec<OperationSummary>,
 }
@@ -125,7 +127,7 @@ impl HistoryBuilder {
         let mut ends: BTreeMap<usize, usize> = BTreeMap::new();
         for (at, record) in records.iter().enumerate() {
             let process = record.process;
-            if record.kind == RecordType::Invoke {
+            if record.kind == HistoryRecordType::Invoke {
                 if let Some(before) = open.insert(process, at) {
                     let before = records[before].line;
                     return Err(ParseError::new(
@@ -154,7 +156,7 @@ impl HistoryBuilder {
             ends.insert(begun, at);
         }
         for (at, record) in records.iter().enumerate() {
-            if record.kind == RecordType::Invoke {
+            if record.kind == HistoryRecordType::Invoke {
                 let end = ends.get(&at).map(|end| (*end, &records[*end]));
                 self.add(at, record, end)?;
             }
@@ -172,17 +174,17 @@ impl HistoryBuilder {
         if !object.functions().contains(&begin.function.as_str()) {
             return Err(self.unsupported(begin));
         }
-        let kind = end.map_or(RecordType::Info, |(_, end)| end.kind);
+        let kind = end.map_or(HistoryRecordType::Info, |(_, end)| end.kind);
         let counts = &mut self.history.counts;
         match kind {
-            RecordType::Fail => {
+            HistoryRecordType::Fail => {
                 counts.failed += 1;
                 return Ok(());
             }
-            RecordType::Ok => counts.ok += 1,
-            RecordType::Info | RecordType::Invoke => counts.unknown += 1,
+            HistoryRecordType::Ok => counts.ok += 1,
+            HistoryRecordType::Info | HistoryRecordType::Invoke => counts.unknown += 1,
         }
-        let known = end.filter(|_| kind == RecordType::Ok);
+        let known = end.filter(|_| kind == HistoryRecordType::Ok);
         let action = self.action(begin, known.map(|(_, end)| end))?;
         let read_only = action.iter().all(|(_, effect)| effect.is_read_only());
         if action.is_empty() || (read_only && known.is_none()) {
@@ -198,7 +200,7 @@ impl HistoryBuilder {
         let returned = known
             .filter(|_| reads)
             .map(|(_, end)| abbreviate(&end.value));
-        self.history.calls.push(KeyedCall {
+        self.history.calls.push(KeyedOperation {
             invoked: Time(at as u64),
             returned: known.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
             action,

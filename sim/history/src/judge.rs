@@ -2,13 +2,13 @@
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{FailurePoint, KeyEffect, KeyedCall};
+use crate::call::{KeyEffect, KeyedOperation, LinearizationFailure};
 use crate::distinct_writes;
 use crate::history::{History, OperationSummary};
 use crate::object::ObjectKind;
-use crate::partition::{Partition, partition};
+use crate::partition::{HistoryPartition, partition};
 use crate::record::abbreviate;
-use crate::search::{LinearizationSearch, MAX_OPEN, Undecided, boundaries};
+use crate::search::{LinearizationSearch, MAX_OPEN, SearchLimitReached, boundaries};
 use crate::store::StoreSpec;
 use crate::values::{ValueId, ValueTable};
 
@@ -23,19 +23,19 @@ const MAX_LISTED_STATES: usize = 8;
 
 /// The result of a linearizability check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Judgement {
+pub enum LinearizabilityResult {
     /// Some sequential order explains every result.
     Linearizable,
     /// No sequential order does. Holds the first violation of each affected object, sorted by
     /// completion.
-    NotLinearizable(Vec<Violation>),
+    NotLinearizable(Vec<LinearizabilityViolation>),
     /// The search reached a limit, which the message names.
     Undecided(String),
 }
 
 /// The first operation on an object that cannot be linearized.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
+pub struct LinearizabilityViolation {
     /// The object's keys; empty if the history has no keys.
     pub keys: Vec<String>,
     /// The operation.
@@ -52,12 +52,12 @@ pub struct Violation {
 
 impl History {
     /// Checks whether some sequential order of the operations explains all their results.
-    pub fn judge(&self) -> Judgement {
+    pub fn judge(&self) -> LinearizabilityResult {
         let mut values = self.values.clone();
         let mut violations = Vec::new();
         let mut undecided = None;
         for part in partition(self.keys.len(), &self.calls) {
-            let calls: Vec<KeyedCall> = part
+            let calls: Vec<KeyedOperation> = part
                 .calls
                 .iter()
                 .map(|at| self.local_call(&part, *at))
@@ -74,18 +74,18 @@ impl History {
         }
         violations.sort_by_key(|violation| violation.operation.ends);
         match undecided {
-            _ if !violations.is_empty() => Judgement::NotLinearizable(violations),
-            Some(why) => Judgement::Undecided(why),
-            None => Judgement::Linearizable,
+            _ if !violations.is_empty() => LinearizabilityResult::NotLinearizable(violations),
+            Some(why) => LinearizabilityResult::Undecided(why),
+            None => LinearizabilityResult::Linearizable,
         }
     }
 
     /// Returns a call with its keys renumbered within its partition.
-    fn local_call(&self, part: &Partition, at: usize) -> KeyedCall {
+    fn local_call(&self, part: &HistoryPartition, at: usize) -> KeyedOperation {
         let call = &self.calls[at];
         let place = |key: &u32| part.keys.binary_search(key).map_or(0, |at| at as u32);
         let action = call.action.iter();
-        KeyedCall {
+        KeyedOperation {
             action: action.map(|(key, effect)| (place(key), *effect)).collect(),
             ..*call
         }
@@ -97,10 +97,10 @@ impl History {
     /// If the search reaches a limit.
     fn search(
         &self,
-        calls: &[KeyedCall],
+        calls: &[KeyedOperation],
         keys: usize,
         values: &mut ValueTable,
-    ) -> Result<Option<FailurePoint>, Undecided> {
+    ) -> Result<Option<LinearizationFailure>, SearchLimitReached> {
         let before = values.len();
         let mut run_search = |exact: bool, max_steps| {
             let first = vec![self.initial; keys];
@@ -110,7 +110,7 @@ impl History {
             let decided = search.run(&boundaries(spans)).map(|last| {
                 let held = search.holds().into_iter();
                 let possible = held.map(|holds| search.object.held(holds));
-                last.map(|last| FailurePoint {
+                last.map(|last| LinearizationFailure {
                     last,
                     possible: possible.collect(),
                 })
@@ -124,13 +124,18 @@ impl History {
         };
         // Search again without merging unobserved values, so that the report can list them.
         let exact = run_search(true, MAX_STEPS_TO_EXPLAIN).ok().flatten();
-        Ok(Some(exact.unwrap_or(FailurePoint {
+        Ok(Some(exact.unwrap_or(LinearizationFailure {
             possible: Vec::new(),
             ..found
         })))
     }
 
-    fn violation(&self, part: &Partition, calls: &[KeyedCall], found: FailurePoint) -> Violation {
+    fn violation(
+        &self,
+        part: &HistoryPartition,
+        calls: &[KeyedOperation],
+        found: LinearizationFailure,
+    ) -> LinearizabilityViolation {
         let last = &calls[found.last];
         let names = part.keys.iter().map(|key| &self.keys[*key as usize]);
         let names: Vec<String> = match &self.keys[..] {
@@ -162,7 +167,7 @@ impl History {
         possible.dedup();
         let more = possible.len().saturating_sub(MAX_LISTED_STATES);
         possible.truncate(MAX_LISTED_STATES);
-        Violation {
+        LinearizabilityViolation {
             keys: names,
             operation: self.summaries[part.calls[found.last]].clone(),
             before: calls
@@ -195,17 +200,17 @@ impl History {
     }
 
     /// Describes the limit that the search of a partition reached.
-    fn describe_limit(&self, part: &Partition, why: Undecided) -> String {
+    fn describe_limit(&self, part: &HistoryPartition, why: SearchLimitReached) -> String {
         let on = match (&self.keys[..], &part.keys[..]) {
             ([Edn::Nil], _) => String::new(),
             (_, [key]) => format!(" on key {}", abbreviate(&self.keys[*key as usize])),
             (_, keys) => format!(" on {} keys", keys.len()),
         };
         match why {
-            Undecided::TooManyOpen(open) => {
+            SearchLimitReached::TooManyOpen(open) => {
                 format!("{open} operations{on} were open at once, and the limit is {MAX_OPEN}")
             }
-            Undecided::TooLong(open) => format!(
+            SearchLimitReached::TooLong(open) => format!(
                 "the search ran out of steps or memory while linearizing one \
                  operation{on}, with {open} open at once"
             ),

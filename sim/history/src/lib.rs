@@ -29,7 +29,7 @@
 //! [`History`] parses and checks any history in Jepsen's formats:
 //!
 //! ```
-//! use rebound_history::{History, Judgement, ParseOptions};
+//! use rebound_history::{History, LinearizabilityResult, ParseOptions};
 //!
 //! let text = r#"
 //!     {:process 0, :type :invoke, :f :write, :value 1}
@@ -40,7 +40,7 @@
 //! "#;
 //! let history = History::read(text, &ParseOptions::default())?;
 //! // Process 1 was never answered, but what process 2 read shows that it succeeded.
-//! assert_eq!(history.judge(), Judgement::Linearizable);
+//! assert_eq!(history.judge(), LinearizabilityResult::Linearizable);
 //! # Ok::<(), rebound_history::ParseError>(())
 //! ```
 
@@ -66,6 +66,6 @@ pub use compat::root::*;
 pub use error::ParseError;
 pub use export::{RecordedOperation, to_edn};
 pub use history::{History, OperationSummary, OutcomeCounts, ParseOptions};
-pub use judge::{Judgement, Violation};
+pub use judge::{LinearizabilityResult, LinearizabilityViolation};
 pub use object::ObjectKind;
-pub use search::{MAX_OPEN, Undecided};
+pub use search::{MAX_OPEN, SearchLimitReached};

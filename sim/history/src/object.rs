@@ -4,7 +4,7 @@ use clojure_reader::edn::Edn;
 use strum::VariantArray;
 
 use crate::error::ParseError;
-use crate::record::{HistoryRecord, RecordType, abbreviate, truncate};
+use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate};
 
 /// The sequential specification that a history is checked against.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray)]
@@ -79,7 +79,7 @@ pub(crate) fn is_keyed(kind: ObjectKind, records: &[HistoryRecord]) -> bool {
     }
     let mut telling = records
         .iter()
-        .filter(|record| record.kind == RecordType::Invoke && record.function != "write")
+        .filter(|record| record.kind == HistoryRecordType::Invoke && record.function != "write")
         .peekable();
     telling.peek().is_some()
         && telling.all(|record| match (record.function.as_str(), &record.value) {

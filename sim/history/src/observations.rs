@@ -8,7 +8,7 @@ use std::ops::Bound;
 
 use clojure_reader::edn::Edn;
 
-use crate::call::{KeyEffect, KeyedCall, text};
+use crate::call::{KeyEffect, KeyedOperation, text};
 use crate::values::{ValueId, ValueTable};
 
 /// The remaining observations of one key.
@@ -26,12 +26,16 @@ struct KeyObservations {
 
 /// The remaining observations of each key.
 #[derive(Debug)]
-pub(crate) struct Observations(Vec<KeyObservations>);
+pub(crate) struct RemainingKeyObservations(Vec<KeyObservations>);
 
-impl Observations {
+impl RemainingKeyObservations {
     /// Counts the observations of all `calls`.
-    pub(crate) fn new(keys: usize, calls: &[KeyedCall], values: &ValueTable) -> Observations {
-        let mut observations = Observations(Vec::new());
+    pub(crate) fn new(
+        keys: usize,
+        calls: &[KeyedOperation],
+        values: &ValueTable,
+    ) -> RemainingKeyObservations {
+        let mut observations = RemainingKeyObservations(Vec::new());
         observations.0.resize_with(keys, KeyObservations::default);
         for (key, effect) in calls.iter().flat_map(|call| &call.action) {
             let of = &mut observations.0[*key as usize];
@@ -48,7 +52,7 @@ impl Observations {
     }
 
     /// Removes the observations of a completed call.
-    pub(crate) fn on_complete(&mut self, call: &KeyedCall, values: &ValueTable) {
+    pub(crate) fn on_complete(&mut self, call: &KeyedOperation, values: &ValueTable) {
         for (key, effect) in &call.action {
             let of = &mut self.0[*key as usize];
             let Some(value) = observed_value(*effect) else {

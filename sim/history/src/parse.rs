@@ -3,7 +3,7 @@
 use clojure_reader::edn;
 
 use crate::error::ParseError;
-use crate::record::{HistoryRecord, RecordType, checked_value, truncate};
+use crate::record::{HistoryRecord, HistoryRecordType, checked_value, truncate};
 
 /// Parses the records of a text, in order.
 ///
@@ -148,7 +148,7 @@ fn parse_log_line(number: usize, line: &str) -> Result<Option<HistoryRecord>, Pa
     let rest = words.next().unwrap_or_default().trim_start();
     let mut words = rest.splitn(2, char::is_whitespace);
     let keyword = |word: Option<&str>| Some(word?.strip_prefix(':')?.to_owned());
-    let kind = keyword(words.next()).and_then(|name| name.parse::<RecordType>().ok());
+    let kind = keyword(words.next()).and_then(|name| name.parse::<HistoryRecordType>().ok());
     let (Some(process), Some(kind)) = (process, kind) else {
         return Ok(None);
     };

@@ -4,17 +4,17 @@
 //! Correctness Condition for Concurrent Objects", 1990). Keys that one operation touches together
 //! belong to one object.
 
-use crate::call::KeyedCall;
+use crate::call::KeyedOperation;
 
 /// The indexes of one object's keys and calls.
 #[derive(Debug, Default)]
-pub(crate) struct Partition {
+pub(crate) struct HistoryPartition {
     pub(crate) keys: Vec<u32>,
     pub(crate) calls: Vec<usize>,
 }
 
 /// Partitions a history with `keys` keys. The result is ordered by first key.
-pub(crate) fn partition(keys: usize, calls: &[KeyedCall]) -> Vec<Partition> {
+pub(crate) fn partition(keys: usize, calls: &[KeyedOperation]) -> Vec<HistoryPartition> {
     // Union-find, with the lowest key of each set as its root.
     let mut parents: Vec<usize> = (0..keys).collect();
     let root = |parents: &[usize], mut key: usize| {
@@ -30,13 +30,13 @@ pub(crate) fn partition(keys: usize, calls: &[KeyedCall]) -> Vec<Partition> {
             parents[one.max(other)] = one.min(other);
         }
     }
-    let mut parts: Vec<Partition> = Vec::new();
+    let mut parts: Vec<HistoryPartition> = Vec::new();
     let mut places = vec![usize::MAX; keys];
     for key in 0..keys {
         let root_key = root(&parents, key);
         if root_key == key {
             places[key] = parts.len();
-            parts.push(Partition::default());
+            parts.push(HistoryPartition::default());
         }
         places[key] = places[root_key];
         parts[places[key]].keys.push(key as u32);

@@ -8,7 +8,7 @@ use crate::error::ParseError;
 /// The `:type` of a record.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, strum::Display, strum::EnumString)]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum RecordType {
+pub(crate) enum HistoryRecordType {
     /// The operation begins.
     Invoke,
     /// The operation took effect.
@@ -25,7 +25,7 @@ pub(crate) struct HistoryRecord {
     /// Counted from 1.
     pub(crate) line: usize,
     pub(crate) process: i64,
-    pub(crate) kind: RecordType,
+    pub(crate) kind: HistoryRecordType,
     /// The value of `:f`.
     pub(crate) function: String,
     /// The value of `:key`, if the record has one.

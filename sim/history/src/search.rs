@@ -7,7 +7,7 @@
 //! linearizable. With no operation open, a state is only a value, so memory does not grow with the
 //! length of the history.
 //!
-//! A [`Specification`] defines the operations, and the states that may be merged.
+//! A [`SequentialSpecification`] defines the operations, and the states that may be merged.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -18,7 +18,7 @@ pub const MAX_OPEN: usize = 128;
 
 /// The limit that a search reached.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Undecided {
+pub enum SearchLimitReached {
     /// This many operations were open at once, which exceeds [`MAX_OPEN`].
     TooManyOpen(usize),
     /// Linearizing one operation took too many steps or too much memory, with this many open.
@@ -28,20 +28,22 @@ pub enum Undecided {
 /// A state of the search: the object's value, a bit for each open operation that has taken effect,
 /// and the operations of unknown outcome that have been used up.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Configuration<V, S> {
+pub(crate) struct LinearizationState<V, S> {
     pub(crate) holds: V,
     pub(crate) done: u128,
     pub(crate) spent: S,
 }
 
-/// The [`Configuration`] of a specification.
-pub(crate) type SearchState<O> =
-    Configuration<<O as Specification>::Contents, <O as Specification>::Spent>;
+/// The [`LinearizationState`] of a specification.
+pub(crate) type SearchState<O> = LinearizationState<
+    <O as SequentialSpecification>::Contents,
+    <O as SequentialSpecification>::Spent,
+>;
 
 type SearchStates<O> = BTreeSet<SearchState<O>>;
 
 /// The sequential specification of an object, with its reductions of the state space.
-pub(crate) trait Specification {
+pub(crate) trait SequentialSpecification {
     /// The object's value.
     type Contents: Copy + Ord;
     /// The usage of operations of unknown outcome, for specifications that give them no bits.
@@ -103,14 +105,14 @@ impl OpenOperations {
             .filter(move |(bit, _)| done & bit == 0)
     }
 
-    fn add(&mut self, index: usize) -> Result<(), Undecided> {
+    fn add(&mut self, index: usize) -> Result<(), SearchLimitReached> {
         let slot = match self.0.iter().position(Option::is_none) {
             Some(slot) => slot,
             None if self.0.len() < MAX_OPEN => {
                 self.0.push(None);
                 self.0.len() - 1
             }
-            None => return Err(Undecided::TooManyOpen(self.count() + 1)),
+            None => return Err(SearchLimitReached::TooManyOpen(self.count() + 1)),
         };
         self.0[slot] = Some(index);
         Ok(())
@@ -120,17 +122,17 @@ impl OpenOperations {
 /// An invocation or a completion. At equal times invocations sort first, so that the operations
 /// count as overlapping.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Boundary {
+pub(crate) struct OperationBoundary {
     pub(crate) at: Time,
     pub(crate) ends: bool,
     pub(crate) index: usize,
 }
 
 /// Returns the invocations and completions of the given intervals, in time order.
-pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<Boundary> {
-    let mut boundaries: Vec<Boundary> = Vec::with_capacity(spans.size_hint().0 * 2);
+pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<OperationBoundary> {
+    let mut boundaries: Vec<OperationBoundary> = Vec::with_capacity(spans.size_hint().0 * 2);
     for (index, (invoked, returned)) in spans.enumerate() {
-        let boundary = |at, ends| Boundary { at, ends, index };
+        let boundary = |at, ends| OperationBoundary { at, ends, index };
         boundaries.push(boundary(invoked, false));
         if returned < Time::NEVER {
             boundaries.push(boundary(returned, true));
@@ -141,7 +143,7 @@ pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<Bound
 }
 
 /// The state of a running search.
-pub(crate) struct LinearizationSearch<O: Specification> {
+pub(crate) struct LinearizationSearch<O: SequentialSpecification> {
     pub(crate) object: O,
     open: OpenOperations,
     /// Sorted and deduplicated during the search. There is usually only one.
@@ -150,12 +152,12 @@ pub(crate) struct LinearizationSearch<O: Specification> {
     max_steps: u32,
 }
 
-impl<O: Specification> LinearizationSearch<O> {
+impl<O: SequentialSpecification> LinearizationSearch<O> {
     pub(crate) fn new(object: O, max_steps: u32) -> LinearizationSearch<O> {
         let open = OpenOperations::default();
         let first = object.settle(
             &open,
-            Configuration {
+            LinearizationState {
                 holds: object.initial(),
                 done: 0,
                 spent: O::Spent::default(),
@@ -173,7 +175,10 @@ impl<O: Specification> LinearizationSearch<O> {
     ///
     /// # Errors
     /// If the search reaches a limit.
-    pub(crate) fn run(&mut self, boundaries: &[Boundary]) -> Result<Option<usize>, Undecided> {
+    pub(crate) fn run(
+        &mut self,
+        boundaries: &[OperationBoundary],
+    ) -> Result<Option<usize>, SearchLimitReached> {
         for boundary in boundaries {
             if !boundary.ends {
                 self.begin(boundary.index)?;
@@ -184,7 +189,7 @@ impl<O: Specification> LinearizationSearch<O> {
         Ok(None)
     }
 
-    fn begin(&mut self, index: usize) -> Result<(), Undecided> {
+    fn begin(&mut self, index: usize) -> Result<(), SearchLimitReached> {
         if self.object.on_invoke(index) {
             self.open.add(index)?;
         }
@@ -194,7 +199,7 @@ impl<O: Specification> LinearizationSearch<O> {
 
     /// Handles a completion. Returns false if the operation cannot have taken effect; the states
     /// are then all those reachable without it.
-    fn end(&mut self, index: usize) -> Result<bool, Undecided> {
+    fn end(&mut self, index: usize) -> Result<bool, SearchLimitReached> {
         let Some(slot) = self.open.0.iter().position(|open| *open == Some(index)) else {
             return Ok(true);
         };
@@ -224,7 +229,10 @@ impl<O: Specification> LinearizationSearch<O> {
 
     /// Explores breadth-first. Returns the states in which the operation with this bit has taken
     /// effect, and the states visited in which it has not.
-    fn linearize(&mut self, bit: u128) -> Result<(SearchStates<O>, SearchStates<O>), Undecided> {
+    fn linearize(
+        &mut self,
+        bit: u128,
+    ) -> Result<(SearchStates<O>, SearchStates<O>), SearchLimitReached> {
         let (done, ahead): (Vec<SearchState<O>>, Vec<SearchState<O>>) =
             self.states.iter().partition(|state| state.done & bit != 0);
         let mut kept = BTreeSet::from_iter(done);
@@ -237,7 +245,7 @@ impl<O: Specification> LinearizationSearch<O> {
                 .apply_indeterminate(&self.open, state, &mut after);
             for (other, next) in self.open.pending(state.done) {
                 if let Some(holds) = self.object.apply(&self.open, state, next) {
-                    after.push(Configuration {
+                    after.push(LinearizationState {
                         holds,
                         done: state.done | other,
                         ..state
@@ -247,7 +255,7 @@ impl<O: Specification> LinearizationSearch<O> {
             for after in after.drain(..) {
                 steps += 1;
                 if steps > self.max_steps || self.object.is_full() {
-                    return Err(Undecided::TooLong(self.open.count()));
+                    return Err(SearchLimitReached::TooLong(self.open.count()));
                 }
                 let after = self.object.settle(&self.open, after);
                 if after.done & bit != 0 {

@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
-use crate::call::{KeyEffect, KeyEffects, KeyedCall, text};
-use crate::observations::Observations;
-use crate::search::{Configuration, OpenOperations, SearchState, Specification};
+use crate::call::{KeyEffect, KeyEffects, KeyedOperation, text};
+use crate::observations::RemainingKeyObservations;
+use crate::search::{LinearizationState, OpenOperations, SearchState, SequentialSpecification};
 use crate::values::{ValueId, ValueTable};
 
 /// The memory limit of a search, for values and states.
@@ -21,11 +21,11 @@ const MAX_BYTES: usize = 256 << 20;
 
 /// An interned list of each key's value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ContentsId(u32);
+pub(crate) struct StoreContentsId(u32);
 
 /// An interned list of how many operations of unknown outcome have taken effect, by kind.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct SpentId(u32);
+pub(crate) struct UsedOperationCountsId(u32);
 
 /// An interner for lists.
 #[derive(Debug)]
@@ -60,26 +60,27 @@ impl<T: Ord + Clone> ListInterner<T> {
 
 /// The specification of a set of keys.
 pub(crate) struct StoreSpec<'a> {
-    calls: &'a [KeyedCall],
+    calls: &'a [KeyedOperation],
     values: &'a mut ValueTable,
     holds: ListInterner<ValueId>,
     spent: ListInterner<(u32, u32)>,
     /// Each kind of invoked operation of unknown outcome, with its count.
     indeterminate: Vec<(&'a KeyEffects, u32)>,
     /// If present, values that will not be observed are merged.
-    observations: Option<Observations>,
+    observations: Option<RemainingKeyObservations>,
 }
 
 impl<'a> StoreSpec<'a> {
     /// Creates the specification with these initial values. Values that will not be observed are
     /// merged, unless `exact` is true.
     pub(crate) fn new(
-        calls: &'a [KeyedCall],
+        calls: &'a [KeyedOperation],
         first: Vec<ValueId>,
         values: &'a mut ValueTable,
         exact: bool,
     ) -> StoreSpec<'a> {
-        let observations = (!exact).then(|| Observations::new(first.len(), calls, values));
+        let observations =
+            (!exact).then(|| RemainingKeyObservations::new(first.len(), calls, values));
         StoreSpec {
             observations,
             calls,
@@ -91,7 +92,7 @@ impl<'a> StoreSpec<'a> {
     }
 
     /// Returns the value of each key.
-    pub(crate) fn held(&self, id: ContentsId) -> Vec<Edn<'static>> {
+    pub(crate) fn held(&self, id: StoreContentsId) -> Vec<Edn<'static>> {
         let values = self.holds.list[id.0 as usize].iter();
         values
             .map(|value| self.values.get(*value).clone())
@@ -99,7 +100,7 @@ impl<'a> StoreSpec<'a> {
     }
 
     /// Returns the values after an action, or `None` if it is impossible.
-    fn after(&mut self, holds: ContentsId, action: &KeyEffects) -> Option<ContentsId> {
+    fn after(&mut self, holds: StoreContentsId, action: &KeyEffects) -> Option<StoreContentsId> {
         let mut held = Cow::Borrowed(&self.holds.list[holds.0 as usize]);
         for (key, effect) in action {
             let now = held[*key as usize];
@@ -110,7 +111,7 @@ impl<'a> StoreSpec<'a> {
         }
         Some(match held {
             Cow::Borrowed(_) => holds,
-            Cow::Owned(held) => ContentsId(self.holds.id(held)),
+            Cow::Owned(held) => StoreContentsId(self.holds.id(held)),
         })
     }
 
@@ -130,7 +131,7 @@ impl<'a> StoreSpec<'a> {
     }
 
     /// Returns true if `less` uses at most as many operations of each kind as `more`.
-    fn is_less(&self, less: SpentId, more: SpentId) -> bool {
+    fn is_less(&self, less: UsedOperationCountsId, more: UsedOperationCountsId) -> bool {
         let more = &self.spent.list[more.0 as usize];
         let less = &self.spent.list[less.0 as usize];
         less.iter().all(|(kind, count)| {
@@ -143,7 +144,7 @@ impl<'a> StoreSpec<'a> {
 /// Returns a key's value after an effect, or `None` if the effect is impossible.
 fn apply_effect(
     values: &mut ValueTable,
-    observations: Option<&Observations>,
+    observations: Option<&RemainingKeyObservations>,
     key: u32,
     now: ValueId,
     effect: KeyEffect,
@@ -188,12 +189,12 @@ fn incremented(values: &mut ValueTable, now: ValueId) -> Option<ValueId> {
     Some(values.id(Edn::Int(number.checked_add(1)?)))
 }
 
-impl Specification for StoreSpec<'_> {
-    type Contents = ContentsId;
-    type Spent = SpentId;
+impl SequentialSpecification for StoreSpec<'_> {
+    type Contents = StoreContentsId;
+    type Spent = UsedOperationCountsId;
 
-    fn initial(&self) -> ContentsId {
-        ContentsId(0)
+    fn initial(&self) -> StoreContentsId {
+        StoreContentsId(0)
     }
 
     fn on_invoke(&mut self, index: usize) -> bool {
@@ -236,7 +237,7 @@ impl Specification for StoreSpec<'_> {
         open: &OpenOperations,
         state: SearchState<Self>,
         index: usize,
-    ) -> Option<ContentsId> {
+    ) -> Option<StoreContentsId> {
         let call = &self.calls[index];
         if call.action.iter().all(|(_, effect)| effect.is_read_only()) {
             // `settle` applies read-only operations as soon as they match.
@@ -271,17 +272,18 @@ impl Specification for StoreSpec<'_> {
             let Some(holds) = after.filter(|after| *after != state.holds) else {
                 continue;
             };
-            to.push(Configuration {
+            to.push(LinearizationState {
                 holds,
-                spent: SpentId(self.spent.id(spent)),
+                spent: UsedOperationCountsId(self.spent.id(spent)),
                 ..state
             });
         }
     }
 
     fn is_dominated(&self, state: SearchState<Self>, others: &BTreeSet<SearchState<Self>>) -> bool {
-        let with = |spent| Configuration { spent, ..state };
-        let alike = others.range(with(SpentId(0))..=with(SpentId(u32::MAX)));
+        let with = |spent| LinearizationState { spent, ..state };
+        let alike =
+            others.range(with(UsedOperationCountsId(0))..=with(UsedOperationCountsId(u32::MAX)));
         alike
             .into_iter()
             .any(|other| other.spent != state.spent && self.is_less(other.spent, state.spent))

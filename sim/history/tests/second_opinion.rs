@@ -5,7 +5,7 @@ use porcupine_rs::{CheckResult, Model, Operation, check_operations_timeout};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-use rebound_history::{History, Judgement, ParseOptions};
+use rebound_history::{History, LinearizabilityResult, ParseOptions};
 
 /// A key's value: empty if absent, one element for a number, one per letter for a string.
 type Held = Vec<u8>;
@@ -273,7 +273,7 @@ fn histories_of_both_kinds_are_tried() {
             let tree = choices().new_tree(&mut runner).expect("choices");
             let text = recorded(of, &tree.current()).text;
             let history = History::read(&text, &ParseOptions::default()).expect("a history");
-            history.judge() == Judgement::Linearizable
+            history.judge() == LinearizabilityResult::Linearizable
         });
         let fine = fine.count();
         assert!((40..=180).contains(&fine), "{of:?}: {fine} of 200");
@@ -285,9 +285,9 @@ fn agree(of: ObjectUnderTest, choices: &[Choice]) -> Result<(), TestCaseError> {
     let recorder = recorded(of, choices);
     let history = History::read(&recorder.text, &ParseOptions::default()).expect("a history");
     let ours = match history.judge() {
-        Judgement::Linearizable => CheckResult::Ok,
-        Judgement::NotLinearizable(_) => CheckResult::Illegal,
-        Judgement::Undecided(why) => return Err(TestCaseError::fail(why)),
+        LinearizabilityResult::Linearizable => CheckResult::Ok,
+        LinearizabilityResult::NotLinearizable(_) => CheckResult::Illegal,
+        LinearizabilityResult::Undecided(why) => return Err(TestCaseError::fail(why)),
     };
     let limit = std::time::Duration::from_secs(20);
     let theirs = check_operations_timeout(&recorder.calls, limit);

@@ -6,8 +6,8 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::Instant;
 
-use rebound_host::Selection;
-use rebound_sim::Runner;
+use rebound_host::ServerBinarySelection;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{Plan, load, parse};
 use rebound_sim::trace::NoTrace;
 
@@ -34,9 +34,9 @@ fn main() -> Result<(), Box<dyn Error>> {
     ]
     .map(Arc::new);
     for server in std::env::split_paths(&servers) {
-        let behaviour = Selection::new(server).behaviour()?;
+        let behaviour = ServerBinarySelection::new(server).behaviour()?;
         for plan in &plans {
-            let mut runner = Runner::new(Arc::clone(plan), behaviour);
+            let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
             // The real time includes starting the servers and their warm-up; the virtual time does not.
             let speed = |seed| {
                 let start = Instant::now();

@@ -1,16 +1,16 @@
 //! Unmodified Valkey and Redis binaries as the nodes of a deterministic simulation.
 //!
-//! [`Selection::behaviour`] turns binaries into a behaviour, which runs any scenario through the
-//! usual [`Runner`](rebound_sim::Runner):
+//! [`ServerBinarySelection::behaviour`] turns binaries into a behaviour, which runs any scenario through the
+//! usual [`ScenarioRunner`](rebound_sim::ScenarioRunner):
 //!
 //! ```no_run
-//! use rebound_host::Selection;
-//! use rebound_sim::{Runner, scenario, trace::NoTrace};
+//! use rebound_host::ServerBinarySelection;
+//! use rebound_sim::{ScenarioRunner, scenario, trace::NoTrace};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let plan = scenario::load("scenarios/handover-slow.json".as_ref())?;
-//! let behaviour = Selection::new("src/valkey-server").behaviour()?;
-//! let report = Runner::new(plan.into(), behaviour).run(417, &mut NoTrace);
+//! let behaviour = ServerBinarySelection::new("src/valkey-server").behaviour()?;
+//! let report = ScenarioRunner::new(plan.into(), behaviour).run(417, &mut NoTrace);
 //! println!("{}: {}", report.behaviour, report.verdict.name());
 //! # Ok(())
 //! # }
@@ -30,4 +30,4 @@ pub mod reply;
 pub mod resp;
 mod selection;
 
-pub use selection::{Breakpoint, Selection};
+pub use selection::{DebuggerBreakpoint, ServerBinarySelection};

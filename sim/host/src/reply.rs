@@ -4,9 +4,9 @@ use serde_json::Value as Json;
 
 use rebound_sim::sentinel::{SentinelEvent, SentinelReply};
 use rebound_sim::valkey::{
-    Addr, CommandKind, Elements, Encoding, ErrorKind, HashSlot, InfoFieldsId, LinkState, MessageId,
-    NodeId, Redirect, RedirectKind, ReplicationStatus, Reply, Role, TopologyId, TopologyRange,
-    WriteId,
+    Addr, CommandKind, Encoding, ErrorKind, HashSlot, InfoFieldsId, LinkState, MessageId, NodeId,
+    Redirect, RedirectKind, ReplicationStatus, Reply, ReplyValuesRef, Role, TopologyId,
+    TopologyRange, WriteId,
 };
 
 /// A RESP2 value.
@@ -242,7 +242,7 @@ fn array(
 ) -> Option<Reply> {
     let count = u16::try_from(items.len()).ok()?;
     if command == CommandKind::MGet {
-        return Some(Reply::Elements(Elements { first: 0, count }));
+        return Some(Reply::Elements(ReplyValuesRef { first: 0, count }));
     }
     let word = items.first().and_then(Resp::text);
     if command == CommandKind::Sentinel || word.as_deref() == Some("pmessage") {

@@ -17,11 +17,11 @@ pub fn encode(words: &[impl AsRef<str>]) -> Vec<u8> {
 
 /// Takes bytes in and gives whole replies, or whole requests, out.
 #[derive(Debug, Default)]
-pub struct Decoder {
+pub struct RespDecoder {
     buffer: Vec<u8>,
 }
 
-impl Decoder {
+impl RespDecoder {
     /// Takes bytes in.
     pub fn push(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
@@ -71,7 +71,7 @@ mod tests {
     #[test]
     fn replies_come_out_whole_however_they_come_in() {
         let bytes = b"\n+OK\r\n$3\r\nabc\r\n-ERR no\r\n*2\r\n:1\r\n$-1\r\n";
-        let mut decoder = Decoder::default();
+        let mut decoder = RespDecoder::default();
         let mut found = Vec::new();
         for byte in bytes {
             decoder.push(&[*byte]);
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn what_is_not_resp_is_quoted() {
-        let mut decoder = Decoder::default();
+        let mut decoder = RespDecoder::default();
         decoder.push(b"HTTP/1.1 400 Bad Request\r\n");
         let error = decoder.next_frame().expect_err("no RESP");
         assert!(error.contains("HTTP/1.1 400"), "{error}");

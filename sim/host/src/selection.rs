@@ -13,7 +13,7 @@ use rebound_sim::valkey::Behaviour;
 /// A program is a path, or a bare name that is looked up in `PATH`. It may be a wrapper script.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Selection {
+pub struct ServerBinarySelection {
     /// The program of every node and Sentinel without an override.
     pub default: PathBuf,
     /// Other programs, each for a node's name, for `sentinel`, or for one such as `sentinel/0`.
@@ -21,15 +21,15 @@ pub struct Selection {
     /// The directory that receives each run's logs, in `SCENARIO-seed-N/NODE.log`.
     pub logs: Option<PathBuf>,
     /// Stops the first run that reaches its time.
-    pub breakpoint: Option<Breakpoint>,
+    pub breakpoint: Option<DebuggerBreakpoint>,
     /// Receives warnings for the user.
     pub warn: fn(&str),
 }
 
-impl Selection {
+impl ServerBinarySelection {
     /// Selects one program for all nodes and Sentinels.
-    pub fn new(default: impl Into<PathBuf>) -> Selection {
-        Selection {
+    pub fn new(default: impl Into<PathBuf>) -> ServerBinarySelection {
+        ServerBinarySelection {
             default: default.into(),
             overrides: Vec::new(),
             logs: None,
@@ -61,22 +61,25 @@ type OnStop = dyn Fn(&[(String, i32)]) + Send + Sync;
 /// A virtual instant at which a run stops so that a debugger can attach.
 #[derive(Clone)]
 #[non_exhaustive]
-pub struct Breakpoint {
+pub struct DebuggerBreakpoint {
     /// The instant.
     pub at: Time,
     /// Called at that instant. Afterwards the run has no real-time limits.
     pub on_stop: Arc<OnStop>,
 }
 
-impl Breakpoint {
+impl DebuggerBreakpoint {
     /// Creates a breakpoint that calls `on_stop` with each server's name and real process ID.
-    pub fn new(at: Time, on_stop: impl Fn(&[(String, i32)]) + Send + Sync + 'static) -> Breakpoint {
+    pub fn new(
+        at: Time,
+        on_stop: impl Fn(&[(String, i32)]) + Send + Sync + 'static,
+    ) -> DebuggerBreakpoint {
         let on_stop = Arc::new(on_stop);
-        Breakpoint { at, on_stop }
+        DebuggerBreakpoint { at, on_stop }
     }
 }
 
-impl fmt::Debug for Breakpoint {
+impl fmt::Debug for DebuggerBreakpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         (f.debug_struct("Breakpoint").field("at", &self.at)).finish_non_exhaustive()
     }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use gungraun::prelude::*;
 use gungraun::{Callgrind, EventKind};
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
@@ -76,11 +76,11 @@ fn cluster() -> Value {
 
 /// Returns a runner that has run once, so that its memory is allocated. Asserts that some command
 /// is redirected `chain` times in a row, which confirms the intended load.
-fn warmed(scenario: Value, chain: u64) -> Runner {
+fn warmed(scenario: Value, chain: u64) -> ScenarioRunner {
     let plan = scenario::parse(&scenario.to_string(), "scenario.json");
     let plan = plan.unwrap_or_else(|error| panic!("{error}"));
     let behaviour = plan.behaviour;
-    let mut runner = Runner::new(Arc::new(plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
     let report = runner.run(0, &mut NoTrace);
     let longest = report.hops.max_chain;
     assert!(
@@ -104,7 +104,7 @@ fn at_most(instructions: u64) -> LibraryBenchmarkConfig {
 #[bench::two_hundred_clients(args = (two_hundred_clients(), 1), config = at_most(332_000_000))]
 #[bench::bouncing(args = (bouncing(), 100), config = at_most(72_000_000))]
 #[bench::cluster(args = (cluster(), 1), config = at_most(72_000_000))]
-fn run(mut runner: Runner) -> (Runner, RunReport) {
+fn run(mut runner: ScenarioRunner) -> (ScenarioRunner, RunReport) {
     let report = runner.run(0, &mut NoTrace);
     (runner, report)
 }

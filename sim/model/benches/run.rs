@@ -8,19 +8,19 @@ use std::path::Path;
 use std::sync::Arc;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use rebound_engine::{Chooser, StreamId, Time};
-use rebound_sim::Runner;
+use rebound_engine::{RandomChooser, StreamId, Time};
+use rebound_sim::ScenarioRunner;
 use rebound_sim::client::{self, Client, ClientId, ClientSpec, Context, Workload};
 use rebound_sim::scenario::{self, Plan};
 use rebound_sim::trace::{NoTrace, TraceHash};
-use rebound_sim::valkey::{AddressBook, Command, Reply, Topologies, WriteId};
+use rebound_sim::valkey::{AddressBook, ClusterSlotsReplies, Command, Reply, WriteId};
 use serde_json::json;
 
 use machine::{Machine, OLD, behaviour};
 
 /// Runs of one seed, without a trace; the throughput is events.
 fn run(criterion: &mut Criterion, name: &str, samples: usize, plan: Plan) {
-    let mut runner = Runner::new(Arc::new(plan), behaviour());
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour());
     let events = runner.run(0, &mut NoTrace).events;
     let mut group = criterion.benchmark_group("run");
     group
@@ -42,7 +42,7 @@ fn two_hundred_clients(criterion: &mut Criterion) {
 
 /// Measures a run that stores its records, and hashing them alone. Throughput is in records.
 fn records(criterion: &mut Criterion, plan: Plan) {
-    let (mut runner, mut records) = (Runner::new(Arc::new(plan), behaviour()), Vec::new());
+    let (mut runner, mut records) = (ScenarioRunner::new(Arc::new(plan), behaviour()), Vec::new());
     runner.run(0, &mut records);
     let mut group = criterion.benchmark_group("records");
     group
@@ -106,11 +106,11 @@ fn server_turn(criterion: &mut Criterion) {
 struct Served {
     client: Client,
     spec: ClientSpec,
-    chooser: Chooser,
+    chooser: RandomChooser,
     streams: [StreamId; 2],
     next_write: WriteId,
     addresses: AddressBook,
-    topologies: Topologies,
+    topologies: ClusterSlotsReplies,
     now: Time,
     /// Its requested wake-ups, earliest last. It only ever asks for earlier ones.
     wakes: Vec<Time>,
@@ -121,7 +121,7 @@ impl Served {
     /// Creates a client that has connected and issued its first command.
     fn new() -> Served {
         let policy = client::policy("warm").expect("a preset");
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let streams = ["workload", "policy"].map(|name| chooser.stream(name));
         chooser.reset(1);
         let mut served = Served {
@@ -131,7 +131,7 @@ impl Served {
             streams,
             next_write: WriteId(1),
             addresses: AddressBook::new(["old", "new"].map(|name| (name.to_owned(), 6379))),
-            topologies: Topologies::default(),
+            topologies: ClusterSlotsReplies::default(),
             now: Time::ZERO,
             wakes: Vec::new(),
             effects: Vec::new(),

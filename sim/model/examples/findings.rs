@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use rebound_sim::scenario::{behaviour_named, load, replay_command};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut arguments = std::env::args().skip(1);
@@ -24,7 +24,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         None => plan.behaviour,
     };
     // A runner is built once and runs any number of seeds.
-    let mut runner = Runner::new(Arc::clone(&plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::clone(&plan), behaviour);
     let report = runner.run(seed, &mut NoTrace);
 
     println!("{:?}, trace {}", report.verdict, report.trace_hash);

@@ -2,12 +2,12 @@
 
 use crate::check::{Checks, RawFinding};
 use crate::trace::Sink;
-use crate::world::Runner;
+use crate::world::ScenarioRunner;
 use rebound_engine::Time;
 use rebound_scenario::guests::Guests;
 use rebound_scenario::results::RunReport;
 
-impl Runner {
+impl ScenarioRunner {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `run_reseeded`")]
     pub fn with_future(&mut self, seed: u64, at: (Time, u64), sink: &mut dyn Sink) -> RunReport {
@@ -37,9 +37,15 @@ pub mod check {
 }
 
 pub mod trace {
+    pub use crate::trace::OutgoingMessage as Sending;
     pub use crate::trace::TraceLevel as Wants;
 }
 
 pub mod world {
+    pub use crate::world::ScenarioRunner as Runner;
     pub use crate::world::{RandomFault as DrawnFault, random_faults as drawn_faults};
+}
+
+pub mod root {
+    pub use crate::ScenarioRunner as Runner;
 }

@@ -3,7 +3,7 @@
 //! ```
 //! use std::sync::Arc;
 //!
-//! use rebound_sim::Runner;
+//! use rebound_sim::ScenarioRunner;
 //! use rebound_sim::results::{CheckId, Verdict};
 //! use rebound_sim::scenario::{behaviour_named, parse};
 //! use rebound_sim::trace::NoTrace;
@@ -22,7 +22,7 @@
 //! let plan = Arc::new(parse(scenario, "slow-handover.json")?);
 //!
 //! // A runner is built once, and runs any number of seeds.
-//! let mut runner = Runner::new(plan, behaviour_named("8.0.0-rc1")?);
+//! let mut runner = ScenarioRunner::new(plan, behaviour_named("8.0.0-rc1")?);
 //! let report = runner.run(1, &mut NoTrace);
 //!
 //! for finding in &report.findings {
@@ -37,7 +37,7 @@
 //!
 //! | module | crate | contents |
 //! |---|---|---|
-//! | [`world`] | this one | The [`Runner`], which connects servers, clients, network and faults |
+//! | [`world`] | this one | The [`ScenarioRunner`], which connects servers, clients, network and faults |
 //! | [`check`] | this one | The safety and liveness checks |
 //! | [`trace`] | this one | Trace events, their hash, and the sinks that receive them |
 //! | [`real`] | this one | The interface for running real server processes instead of the model |
@@ -58,4 +58,7 @@ pub use rebound_client as client;
 pub use rebound_scenario::guests;
 pub use rebound_scenario::{results, scenario};
 pub use rebound_server::{sentinel, text, valkey};
-pub use world::Runner;
+pub use world::ScenarioRunner;
+
+#[doc(hidden)]
+pub use crate::compat::root::*;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use allocation_counter::measure;
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -20,7 +20,7 @@ fn again(clients: &str, load: u64) -> (u64, u64) {
     );
     let plan = scenario::parse(&text, "steady").unwrap_or_else(|error| panic!("{error}"));
     let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
-    let mut runner = Runner::new(Arc::new(plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
     runner.run(0, &mut NoTrace);
     let mut events = 0;
     let allocated = measure(|| events = runner.run(0, &mut NoTrace).events);

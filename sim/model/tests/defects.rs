@@ -3,132 +3,165 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{Plan, load, parse};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::{Behaviour, Defect};
+use rebound_sim::valkey::{Behaviour, InjectedDefect};
 
 /// Scenarios of the library, each with a behaviour and the defects that change its first run.
-const REACHED: &[(&str, &str, &[Defect])] = &[
+const REACHED: &[(&str, &str, &[InjectedDefect])] = &[
     (
         "early-unblock",
         "8.0.1",
         &[
-            Defect::PauseBeforeRedirect,
-            Defect::ReadOnlyBeforeRedirect,
-            Defect::RedirectMissing,
-            Defect::HandOverRedirects,
-            Defect::HandOverServes,
-            Defect::RedirectsToItself,
-            Defect::ThrownOutLate,
-            Defect::BlockedForgotten,
-            Defect::PauseLiftedEarly,
-            Defect::PauseNeverLifted,
-            Defect::PostponedForgotten,
-            Defect::DemotedLate,
-            Defect::PromotedBeforeAsked,
-            Defect::NeverPromoted,
-            Defect::PromotionUnanswered,
-            Defect::VersionUnsaid,
-            Defect::ReplidKept,
-            Defect::SecondReplidForgotten,
-            Defect::HistoryDropped,
+            InjectedDefect::PauseBeforeRedirect,
+            InjectedDefect::ReadOnlyBeforeRedirect,
+            InjectedDefect::RedirectMissing,
+            InjectedDefect::HandOverRedirects,
+            InjectedDefect::HandOverServes,
+            InjectedDefect::RedirectsToItself,
+            InjectedDefect::ThrownOutLate,
+            InjectedDefect::BlockedForgotten,
+            InjectedDefect::PauseLiftedEarly,
+            InjectedDefect::PauseNeverLifted,
+            InjectedDefect::PostponedForgotten,
+            InjectedDefect::DemotedLate,
+            InjectedDefect::PromotedBeforeAsked,
+            InjectedDefect::NeverPromoted,
+            InjectedDefect::PromotionUnanswered,
+            InjectedDefect::VersionUnsaid,
+            InjectedDefect::ReplidKept,
+            InjectedDefect::SecondReplidForgotten,
+            InjectedDefect::HistoryDropped,
         ],
     ),
     (
         "stale-data-livelock",
         "8.0.1",
         &[
-            Defect::PauseIgnored,
-            Defect::StaleDataServed,
-            Defect::OffsetUnchecked,
-            Defect::TimeoutInProgress,
-            Defect::PlaceForgotten,
-            Defect::WritesNotReplicated,
-            Defect::AcknowledgedAtOnce,
+            InjectedDefect::PauseIgnored,
+            InjectedDefect::StaleDataServed,
+            InjectedDefect::OffsetUnchecked,
+            InjectedDefect::TimeoutInProgress,
+            InjectedDefect::PlaceForgotten,
+            InjectedDefect::WritesNotReplicated,
+            InjectedDefect::AcknowledgedAtOnce,
         ],
     ),
     (
         "two-histories",
         "8.0.1",
         &[
-            Defect::DemotedForGood,
-            Defect::AskedAgain,
-            Defect::WritesReplicatedTwice,
+            InjectedDefect::DemotedForGood,
+            InjectedDefect::AskedAgain,
+            InjectedDefect::WritesReplicatedTwice,
         ],
     ),
     (
         "sentinel-quorum-lost",
         "8.0.1",
-        &[Defect::DivergenceAccepted, Defect::HistoryNotLoaded],
+        &[
+            InjectedDefect::DivergenceAccepted,
+            InjectedDefect::HistoryNotLoaded,
+        ],
     ),
     (
         "target-client-pause",
         "8.0.1",
-        &[Defect::ForceIgnored, Defect::PausedStreamLost],
+        &[
+            InjectedDefect::ForceIgnored,
+            InjectedDefect::PausedStreamLost,
+        ],
     ),
     (
         "one-history",
         "8.0.1",
         &[
-            Defect::RedirectSparesTransaction,
-            Defect::IncompleteTransactionRuns,
+            InjectedDefect::RedirectSparesTransaction,
+            InjectedDefect::IncompleteTransactionRuns,
         ],
     ),
     (
         "name-moves",
         "7.2.7",
-        &[Defect::ReplicaWrites, Defect::TargetIgnored],
+        &[InjectedDefect::ReplicaWrites, InjectedDefect::TargetIgnored],
     ),
-    ("blocked-clients", "9.0", &[Defect::ThrownOutEarly]),
-    ("blocked-clients-aborted", "8.0.1", &[Defect::AbortIgnored]),
-    ("foreign-pause", "8.0.1", &[Defect::OnePauseForAll]),
+    ("blocked-clients", "9.0", &[InjectedDefect::ThrownOutEarly]),
+    (
+        "blocked-clients-aborted",
+        "8.0.1",
+        &[InjectedDefect::AbortIgnored],
+    ),
+    ("foreign-pause", "8.0.1", &[InjectedDefect::OnePauseForAll]),
     (
         "target-restarts-old-snapshot",
         "8.0.1",
-        &[Defect::NothingRetried],
+        &[InjectedDefect::NothingRetried],
     ),
-    ("subscribers-upgrade", "8.0.1", &[Defect::RoleNotSaved]),
-    ("min-replicas", "8.0.1", &[Defect::MinReplicasIgnored]),
-    ("readers-at-replica", "8.0.1", &[Defect::ReadersRedirected]),
-    ("shutdown", "8.0.1", &[Defect::ShutdownHurries]),
+    (
+        "subscribers-upgrade",
+        "8.0.1",
+        &[InjectedDefect::RoleNotSaved],
+    ),
+    (
+        "min-replicas",
+        "8.0.1",
+        &[InjectedDefect::MinReplicasIgnored],
+    ),
+    (
+        "readers-at-replica",
+        "8.0.1",
+        &[InjectedDefect::ReadersRedirected],
+    ),
+    ("shutdown", "8.0.1", &[InjectedDefect::ShutdownHurries]),
     (
         "cluster-late-votes",
         "9.1",
         &[
-            Defect::SecondVote,
-            Defect::OldEpochVoted,
-            Defect::RankIgnored,
-            Defect::FailedByOne,
-            Defect::TakenEpochIgnored,
-            Defect::DownClusterServes,
+            InjectedDefect::SecondVote,
+            InjectedDefect::OldEpochVoted,
+            InjectedDefect::RankIgnored,
+            InjectedDefect::FailedByOne,
+            InjectedDefect::TakenEpochIgnored,
+            InjectedDefect::DownClusterServes,
         ],
     ),
     (
         "cluster-failover-jumbo-frames",
         "9.1",
         &[
-            Defect::OlderClaimWins,
-            Defect::SlotsFallWithRole,
-            Defect::ManualOffsetUnchecked,
+            InjectedDefect::OlderClaimWins,
+            InjectedDefect::SlotsFallWithRole,
+            InjectedDefect::ManualOffsetUnchecked,
         ],
     ),
     (
         "cluster-migration-source-fails-over",
         "9.0",
-        &[Defect::OneVoteWins, Defect::MovedToFirstOwner],
+        &[
+            InjectedDefect::OneVoteWins,
+            InjectedDefect::MovedToFirstOwner,
+        ],
     ),
-    ("cluster-takeovers-at-once", "9.2", &[Defect::EpochShared]),
-    ("cluster-setslot-wrong-order", "8.0.1", &[Defect::AskUnsaid]),
+    (
+        "cluster-takeovers-at-once",
+        "9.2",
+        &[InjectedDefect::EpochShared],
+    ),
+    (
+        "cluster-setslot-wrong-order",
+        "8.0.1",
+        &[InjectedDefect::AskUnsaid],
+    ),
     (
         "cluster-restart-loading",
         "8.0.1",
-        &[Defect::LoadingIgnored],
+        &[InjectedDefect::LoadingIgnored],
     ),
 ];
 
 /// No scenario of the library has a `WAIT`.
-const WAITS: (&str, &[Defect]) = (
+const WAITS: (&str, &[InjectedDefect]) = (
     r#"{
       "name": "waits",
       "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
@@ -137,19 +170,19 @@ const WAITS: (&str, &[Defect]) = (
       ],
       "phases": {"faults_until": "1s", "load_until": "1s"}
     }"#,
-    &[Defect::WaitReturnsAtOnce],
+    &[InjectedDefect::WaitReturnsAtOnce],
 );
 
 fn trace_hash(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> String {
-    let mut runner = Runner::new(Arc::clone(plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
     runner.run(0, &mut NoTrace).trace_hash
 }
 
 /// The defects that do not change a scenario's first run.
-fn without_effect(plan: &Arc<Plan>, behaviour: &str, defects: &[Defect]) -> Vec<String> {
+fn without_effect(plan: &Arc<Plan>, behaviour: &str, defects: &[InjectedDefect]) -> Vec<String> {
     let behaviour = Behaviour::named(behaviour).expect("a behaviour");
     let sound = trace_hash(plan, behaviour);
-    let has_none = |defect: &&Defect| {
+    let has_none = |defect: &&InjectedDefect| {
         let broken = behaviour.broken_by(**defect);
         broken.is_none_or(|broken| trace_hash(plan, broken) == sound)
     };
@@ -175,19 +208,19 @@ fn each_defect_changes_a_run() {
 #[test]
 fn no_defect_is_forgotten() {
     let listed = REACHED.iter().flat_map(|(_, _, defects)| *defects);
-    let mut listed: Vec<Defect> = listed.chain(WAITS.1).copied().collect();
+    let mut listed: Vec<InjectedDefect> = listed.chain(WAITS.1).copied().collect();
     listed.sort_unstable();
-    assert_eq!(listed, Defect::ALL);
+    assert_eq!(listed, InjectedDefect::ALL);
 }
 
 /// The table of `docs/reference/defects.md`.
 #[test]
 fn the_page_lists_each_defect() {
-    let row = |defect: Defect| {
+    let row = |defect: InjectedDefect| {
         let [name, what, source] = [defect.name(), defect.description(), defect.source()];
         format!("| `{name}` | {what} | {source} |\n")
     };
-    let table: String = Defect::ALL.into_iter().map(row).collect();
+    let table: String = InjectedDefect::ALL.into_iter().map(row).collect();
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/defects.md");
     let page = std::fs::read_to_string(page).expect("docs/reference/defects.md can be read");
     let is_there = page.contains(&table);

@@ -3,7 +3,7 @@
 use rebound_engine::Schedule;
 use std::sync::Arc;
 
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{self, Plan};
 use rebound_sim::trace::{NoTrace, Record};
@@ -44,14 +44,14 @@ fn behaviour(name: &str) -> &'static Behaviour {
 }
 
 fn run(plan: &Arc<Plan>, seed: u64) -> RunReport {
-    Runner::new(plan.clone(), behaviour("8.0.0-rc1")).run(seed, &mut NoTrace)
+    ScenarioRunner::new(plan.clone(), behaviour("8.0.0-rc1")).run(seed, &mut NoTrace)
 }
 
 #[test]
 fn a_world_that_is_used_again_gives_what_a_new_one_gives_in_any_order_of_seeds() {
     let plan = scenario(1_000, "");
     let fresh: Vec<_> = (0..12).map(|seed| run(&plan, seed)).collect();
-    let mut runner = Runner::new(plan, behaviour("8.0.0-rc1"));
+    let mut runner = ScenarioRunner::new(plan, behaviour("8.0.0-rc1"));
     for seed in [5, 3, 3, 11, 0, 7, 5, 1, 2, 4, 6, 8, 9, 10, 0] {
         assert_eq!(
             runner.run(seed, &mut NoTrace),
@@ -77,7 +77,7 @@ fn threads_change_nothing() {
                 .map(|worker| {
                     let plan = plan.clone();
                     scope.spawn(move || {
-                        let mut runner = Runner::new(plan, behaviour("8.0.0-rc1"));
+                        let mut runner = ScenarioRunner::new(plan, behaviour("8.0.0-rc1"));
                         (0..16)
                             .filter(|seed| seed % threads == worker)
                             .map(|seed| runner.run(seed, &mut NoTrace))
@@ -99,7 +99,7 @@ fn threads_change_nothing() {
 fn whether_a_trace_is_kept_changes_nothing() {
     let plan = scenario(1_000, "");
     let mut trace: Vec<Record> = Vec::new();
-    let traced = Runner::new(plan.clone(), behaviour("8.0.0-rc1")).run(3, &mut trace);
+    let traced = ScenarioRunner::new(plan.clone(), behaviour("8.0.0-rc1")).run(3, &mut trace);
     assert_eq!(traced, run(&plan, 3));
     assert!(trace.len() as u64 > traced.events / 2);
     assert!(
@@ -112,11 +112,11 @@ fn whether_a_trace_is_kept_changes_nothing() {
 fn a_recorded_schedule_gives_the_same_run_without_a_seed() {
     let plan = scenario(5_000, "");
     for seed in 0..4 {
-        let mut runner = Runner::new(plan.clone(), behaviour("8.0.0-rc1"));
+        let mut runner = ScenarioRunner::new(plan.clone(), behaviour("8.0.0-rc1"));
         let (recorded, choices) = runner.record(seed, &mut NoTrace);
         let schedule = choices.into_iter().collect();
         assert_eq!(recorded, run(&plan, seed));
-        let mut followed = Runner::new(plan.clone(), behaviour("8.0.0-rc1"));
+        let mut followed = ScenarioRunner::new(plan.clone(), behaviour("8.0.0-rc1"));
         assert_eq!(followed.follow(seed, &schedule, &mut NoTrace), recorded);
     }
 }
@@ -126,7 +126,7 @@ fn a_recorded_schedule_gives_the_same_run_without_a_seed() {
 #[test]
 fn streams_are_independent_of_rates_and_of_each_other() {
     let record = |plan: Arc<Plan>| -> Schedule {
-        let (_, choices) = Runner::new(plan, behaviour("8.0.1")).record(9, &mut NoTrace);
+        let (_, choices) = ScenarioRunner::new(plan, behaviour("8.0.1")).record(9, &mut NoTrace);
         choices.into_iter().collect()
     };
     let usual = record(scenario(0, ""));

@@ -7,7 +7,7 @@ mod machine;
 use std::process::Command;
 use std::sync::Arc;
 
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
@@ -166,7 +166,7 @@ fn run(name: &str, groups: &[String], timeline: &str, more: &str) -> RunReport {
             "phases": {{"faults_until": "1s", "load_until": "1100ms"}}}}"#
     );
     let plan = scenario::parse(&text, name).unwrap_or_else(|error| panic!("{error}"));
-    Runner::new(Arc::new(plan), behaviour()).run(0, &mut NoTrace)
+    ScenarioRunner::new(Arc::new(plan), behaviour()).run(0, &mut NoTrace)
 }
 
 /// Runs a crowd with `open` commands at once, and returns how many were issued.

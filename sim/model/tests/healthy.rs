@@ -8,7 +8,7 @@ use rebound_sim::client::PRESETS;
 use rebound_sim::results::Verdict;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::BEHAVIOURS;
-use rebound_sim::{Runner, scenario};
+use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::{Value, json};
 
 #[derive(Copy, Clone, Debug, PartialEq)]
@@ -102,7 +102,7 @@ fn scenario_of(topology: Topology, replicas: usize, preset: &str, settings: &[Va
 fn assert_clean(scenario: &Value, seed: u64) {
     let plan = scenario::parse(&scenario.to_string(), "healthy.json");
     let plan = Arc::new(plan.unwrap_or_else(|error| panic!("{error}\n{scenario}")));
-    let report = Runner::new(Arc::clone(&plan), plan.behaviour).run(seed, &mut NoTrace);
+    let report = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).run(seed, &mut NoTrace);
     let findings: Vec<&str> = report.findings.iter().map(|it| it.why.as_str()).collect();
     assert_eq!(
         report.verdict,

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::results::{CheckId, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan, load, parse};
@@ -51,14 +51,14 @@ fn behaviour(name: &str) -> &'static Behaviour {
 
 /// The seeds' runs of a scenario under a behaviour.
 fn runs(scenario: &str, behaviour_name: &str) -> Vec<RunReport> {
-    let mut runner = Runner::new(plan(scenario), behaviour(behaviour_name));
+    let mut runner = ScenarioRunner::new(plan(scenario), behaviour(behaviour_name));
     SEEDS.map(|seed| runner.run(seed, &mut NoTrace)).collect()
 }
 
 /// Returns the report and the trace of a run.
 fn traced(scenario: &str, behaviour_name: &str, seed: u64) -> (RunReport, Vec<Record>) {
     let mut records = Vec::new();
-    let mut runner = Runner::new(plan(scenario), behaviour(behaviour_name));
+    let mut runner = ScenarioRunner::new(plan(scenario), behaviour(behaviour_name));
     let report = runner.run(seed, &mut records);
     (report, records)
 }
@@ -146,10 +146,10 @@ fn every_scenario_runs_the_same_twice() {
 }
 
 fn run_twice(plan: &Arc<Plan>, expectation: &Expectation, behaviour: &'static Behaviour) {
-    let mut used = Runner::new(plan.clone(), behaviour);
+    let mut used = ScenarioRunner::new(plan.clone(), behaviour);
     let reports: Vec<RunReport> = SEEDS.map(|seed| used.run(seed, &mut NoTrace)).collect();
     // Nothing of one seed's run may reach the next one's.
-    let mut fresh = Runner::new(plan.clone(), behaviour);
+    let mut fresh = ScenarioRunner::new(plan.clone(), behaviour);
     let last = fresh.run(SEEDS.end - 1, &mut NoTrace);
     assert_eq!(Some(&last), reports.last(), "{}", plan.name);
     for (seed, first) in SEEDS.zip(&reports) {
@@ -430,7 +430,7 @@ fn a_redirect_to_its_own_name_traps_connected_clients() {
 #[test]
 fn a_mistake_in_a_saved_hop_is_told_with_its_place_and_the_fields() {
     let text = "{\"at_ns\": 1,\n\"nodee\": \"a\",\n\"to\": \"b\"\n}";
-    let read = serde_json::from_str::<rebound_sim::results::ChainHop>(text);
+    let read = serde_json::from_str::<rebound_sim::results::RedirectChainHop>(text);
     let error = read.expect_err("no such field");
     assert_eq!(error.line(), 2);
     assert!(error.to_string().contains("`node`"), "{error}");
@@ -501,7 +501,7 @@ fn findings_are_counted_by_what_caused_them() {
     for (scenario, check, cause) in cases {
         let plan = plan(scenario);
         let under = plan.behaviour;
-        let report = Runner::new(plan, under).run(1, &mut NoTrace);
+        let report = ScenarioRunner::new(plan, under).run(1, &mut NoTrace);
         let causes = &report.causes[check];
         let counted: u64 = causes.values().map(|count| count.findings).sum();
         assert_eq!(counted, report.findings_total[check], "{scenario}");
@@ -532,7 +532,7 @@ fn slots_that_stay_in_their_shard_or_are_moved_on_are_no_undone_migration() {
             ]}}"#
         );
         let plan = Arc::new(parse(&text, "moved.json").expect("a scenario"));
-        let report = Runner::new(plan, behaviour("9.1")).run(1, &mut NoTrace);
+        let report = ScenarioRunner::new(plan, behaviour("9.1")).run(1, &mut NoTrace);
         assert_eq!(report.findings, [], "{run}");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::client::PRESETS;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario;
@@ -20,7 +20,7 @@ fn run(fields: &str) -> (RunReport, Vec<Record>) {
     let plan = scenario::parse(&text, "test.json").unwrap_or_else(|error| panic!("{error}"));
     let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
     let mut trace = Vec::new();
-    let report = Runner::new(Arc::new(plan), behaviour).run(1, &mut trace);
+    let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(1, &mut trace);
     (report, trace)
 }
 

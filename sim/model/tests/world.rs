@@ -6,7 +6,7 @@ use rebound_net::{HostId, TcpEvent};
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Event, NoTrace, Record};
 use rebound_sim::valkey::{Behaviour, ClusterEvent, LinkState, NodeId, Role, ServerEvent};
-use rebound_sim::{Runner, scenario};
+use rebound_sim::{ScenarioRunner, scenario};
 
 /// A run of two nodes with these further fields, as `8.0.1` or whatever is named.
 fn run_as(behaviour: &str, fields: &str) -> (RunReport, Vec<Record>) {
@@ -16,7 +16,7 @@ fn run_as(behaviour: &str, fields: &str) -> (RunReport, Vec<Record>) {
     let plan = scenario::parse(&text, "test.json").unwrap_or_else(|error| panic!("{error}"));
     let behaviour = Behaviour::named(behaviour).expect("a known behaviour");
     let mut trace = Vec::new();
-    let report = Runner::new(Arc::new(plan), behaviour).run(1, &mut trace);
+    let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(1, &mut trace);
     (report, trace)
 }
 
@@ -104,7 +104,7 @@ fn the_initial_ping_times_are_random() {
         "phases": {"faults_until": "5s", "load_until": "5s"}}"#;
     let plan = scenario::parse(text, "silent.json").unwrap_or_else(|error| panic!("{error}"));
     let behaviour = Behaviour::named("8.0.1").expect("known");
-    let mut runner = Runner::new(Arc::new(plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
     let mut found = |seed| {
         let mut trace = Vec::new();
         runner.run(seed, &mut trace);
@@ -132,7 +132,7 @@ fn an_idle_failover_takes_milliseconds_from_the_beginning_on() {
         );
         let plan = scenario::parse(&text, "idle.json").unwrap_or_else(|error| panic!("{error}"));
         let behaviour = Behaviour::named("8.1").expect("known");
-        let mut runner = Runner::new(Arc::new(plan), behaviour);
+        let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
         for seed in 1..40 {
             let mut trace = Vec::new();
             runner.run(seed, &mut trace);
@@ -198,7 +198,7 @@ fn a_time_out_in_whole_seconds_may_end_early() {
         "phases": {"faults_until": "5s", "load_until": "5s"}}"#;
     let plan = scenario::parse(text, "silent.json").unwrap_or_else(|error| panic!("{error}"));
     let behaviour = Behaviour::named("8.1").expect("known");
-    let mut runner = Runner::new(Arc::new(plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
     let dropped = |seed| {
         let mut trace = Vec::new();
         runner.run(seed, &mut trace);
@@ -314,7 +314,7 @@ fn a_run_that_does_too_much_in_an_event_is_stopped() {
             r#"{{"name": "much", "nodes": [{{"name": "a"}}], {what}, "budget": {{"max_events": 10000}}}}"#
         );
         let plan = Arc::new(scenario::parse(&text, "much.json").expect("a scenario"));
-        let report = Runner::new(Arc::clone(&plan), plan.behaviour).run(1, &mut NoTrace);
+        let report = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).run(1, &mut NoTrace);
         assert_eq!(report.verdict, Verdict::Inconclusive);
         assert!(report.events < 1_000, "{} events", report.events);
         let why = &report.findings[0].why;
@@ -332,13 +332,13 @@ fn a_run_that_takes_too_much_memory_is_stopped_alike_in_every_world() {
                      "workload": {"mix": {"lpush": 1}, "pace": {"closed": {"workers": 5, "think": "0us"}}}}],
         "budget": {"max_memory": 3000000}}"#;
     let plan = Arc::new(scenario::parse(text, "fills.json").expect("a scenario"));
-    let mut used = Runner::new(Arc::clone(&plan), plan.behaviour);
+    let mut used = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour);
     for seed in [1, 2, 1] {
         let report = used.run(seed, &mut NoTrace);
         assert_eq!(report.verdict, Verdict::Inconclusive);
         let why = &report.findings[0].why;
         assert!(why.contains("more than 3000000 bytes of memory"), "{why}");
-        let fresh = Runner::new(Arc::clone(&plan), plan.behaviour).run(seed, &mut NoTrace);
+        let fresh = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).run(seed, &mut NoTrace);
         assert_eq!(report, fresh, "what earlier runs have left does not count");
     }
 }
@@ -353,7 +353,7 @@ fn independent_primaries_do_not_share_a_history() {
     let plan =
         Arc::new(scenario::parse(text, "two.json").unwrap_or_else(|error| panic!("{error}")));
     let mut trace = Vec::new();
-    Runner::new(plan, Behaviour::named("8.0.1").expect("known")).run(1, &mut trace);
+    ScenarioRunner::new(plan, Behaviour::named("8.0.1").expect("known")).run(1, &mut trace);
     let synchronized = trace.iter().any(|record| {
         matches!(record.event, Event::Node(NodeId(1), ServerEvent::Role { link, .. })
             if link == LinkState::Sync)
@@ -376,7 +376,7 @@ fn a_replica_of_one_that_is_behind_goes_back() {
     let plan = scenario::parse(text, "behind.json").unwrap_or_else(|error| panic!("{error}"));
     let mut trace = Vec::new();
     let behaviour = Behaviour::named("8.0.1").expect("known");
-    Runner::new(Arc::new(plan), behaviour).run(1, &mut trace);
+    ScenarioRunner::new(Arc::new(plan), behaviour).run(1, &mut trace);
     let mut offsets = Vec::new();
     for record in &trace {
         if let Event::Node(NodeId(2), ServerEvent::Role { offset, .. }) = record.event {
@@ -400,7 +400,7 @@ fn run_cluster(timeline: &str) -> (RunReport, Vec<Record>) {
     let plan = scenario::parse(&text, "test.json").unwrap_or_else(|error| panic!("{error}"));
     let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
     let mut trace = Vec::new();
-    let mut runner = Runner::new(Arc::new(plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
     let report = runner.run(1, &mut trace);
     let again = runner.run(1, &mut Vec::new());
     assert_eq!(again.trace_hash, report.trace_hash, "a world is used again");

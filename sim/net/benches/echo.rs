@@ -4,10 +4,12 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::prefetch::{self, Stage};
 use rebound_engine::{
-    Chooser, Distribution, Duration, Limits, Phase, Probability, Scheduler, StreamId, TieBreak,
-    Time, World,
+    Distribution, Duration, Phase, Probability, RandomChooser, RunLimits, Scheduler, StreamId,
+    TieBreak, Time, World,
 };
-use rebound_net::{ConnId, HostId, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
+use rebound_net::{
+    ConnId, ConnectionSide, HostId, NetEvent, Network, NetworkNotification, PathProfile, TcpTimers,
+};
 
 /// The total commands per second, whatever the number of clients.
 const LOAD: u64 = 20_000;
@@ -33,8 +35,8 @@ impl From<NetEvent> for Event {
     #[inline]
     fn from(event: NetEvent) -> Event {
         let (what, conn) = match event {
-            NetEvent::Arrives(conn, Side::Acceptor) => (What::Request, conn),
-            NetEvent::Arrives(conn, Side::Initiator) => (What::Reply, conn),
+            NetEvent::Arrives(conn, ConnectionSide::Acceptor) => (What::Request, conn),
+            NetEvent::Arrives(conn, ConnectionSide::Initiator) => (What::Reply, conn),
             NetEvent::SynArrives(conn) => (What::Syn, conn),
             NetEvent::SynAnswered(conn) => (What::SynAnswered, conn),
             NetEvent::SynGivenUp(_) | NetEvent::RetriesOver(..) => unreachable!("nothing is lost"),
@@ -91,7 +93,7 @@ impl Echo {
 
     /// Runs [`EVENTS`] events.
     fn go_on(&mut self, scheduler: &mut Scheduler<Event>) {
-        let limits = Limits {
+        let limits = RunLimits {
             heal_at: Time::NEVER,
             load_until: Time::NEVER,
             deadline: Time::NEVER,
@@ -111,20 +113,21 @@ impl World for Echo {
     fn handle(&mut self, event: Event, scheduler: &mut Scheduler<Event>) {
         let (network, conn, now) = (&mut self.network, event.conn(), scheduler.now());
         match event.0 {
-            What::Thought => network.send(scheduler, now, conn, Side::Initiator, &1),
+            What::Thought => network.send(scheduler, now, conn, ConnectionSide::Initiator, &1),
             What::Request => {
-                let request = network.receive_single(scheduler, conn, Side::Acceptor);
+                let request = network.receive_single(scheduler, conn, ConnectionSide::Acceptor);
                 let (_, message) = request.expect("a request");
-                network.send(scheduler, now, conn, Side::Acceptor, &message);
+                network.send(scheduler, now, conn, ConnectionSide::Acceptor, &message);
             }
             What::Reply => {
-                (network.receive_single(scheduler, conn, Side::Initiator)).expect("a reply");
+                (network.receive_single(scheduler, conn, ConnectionSide::Initiator))
+                    .expect("a reply");
                 self.think(event, scheduler);
             }
             What::Syn => _ = network.handle(scheduler, NetEvent::SynArrives(conn)),
             What::SynAnswered => {
                 let notice = network.handle(scheduler, NetEvent::SynAnswered(conn));
-                assert_eq!(notice, Some(Notice::Connected(conn)));
+                assert_eq!(notice, Some(NetworkNotification::Connected(conn)));
                 self.think(event, scheduler);
             }
         }
@@ -145,7 +148,7 @@ impl World for Echo {
     }
 
     #[inline]
-    fn prefetch(&self, event: Event, stage: Stage, chooser: &Chooser) {
+    fn prefetch(&self, event: Event, stage: Stage, chooser: &RandomChooser) {
         let (What::Thought, conn) = (event.0, event.conn()) else {
             return;
         };
@@ -157,8 +160,9 @@ impl World for Echo {
             }
             Stage::Third => {
                 self.network
-                    .prefetch_sending(conn, Side::Initiator, chooser);
-                self.network.prefetch_sending(conn, Side::Acceptor, chooser);
+                    .prefetch_sending(conn, ConnectionSide::Initiator, chooser);
+                self.network
+                    .prefetch_sending(conn, ConnectionSide::Acceptor, chooser);
                 chooser.prefetch(*thoughts);
             }
             Stage::Second | Stage::Fourth | Stage::Fifth => {}

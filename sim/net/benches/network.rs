@@ -3,10 +3,13 @@
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::{
-    Distribution, Duration, Limits, Phase, Probability, Scheduler, StopReason, TieBreak, Time,
+    Distribution, Duration, Phase, Probability, RunLimits, Scheduler, StopReason, TieBreak, Time,
     World,
 };
-use rebound_net::{ConnId, HostId, More, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
+use rebound_net::{
+    ConnId, ConnectionSide, HostId, MoreArrivals, NetEvent, Network, NetworkNotification,
+    PathProfile, TcpTimers,
+};
 
 const SERVER: HostId = HostId(0);
 
@@ -29,17 +32,17 @@ struct Hosts {
 
 impl Hosts {
     /// Receives the messages that arrived at one end of a connection. The server echoes them.
-    fn take(&mut self, scheduler: &mut Scheduler<Event>, conn: ConnId, side: Side) {
+    fn take(&mut self, scheduler: &mut Scheduler<Event>, conn: ConnId, side: ConnectionSide) {
         while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
             match (arrival, side) {
-                (Ok((_, message)), Side::Acceptor) => {
+                (Ok((_, message)), ConnectionSide::Acceptor) => {
                     self.network
                         .send(scheduler, scheduler.now(), conn, side, &message);
                 }
-                (Ok(_), Side::Initiator) => self.awaited -= 1,
+                (Ok(_), ConnectionSide::Initiator) => self.awaited -= 1,
                 (Err(why), _) => panic!("a connection ended: {why:?}"),
             }
-            if more == More::No {
+            if more == MoreArrivals::No {
                 break;
             }
         }
@@ -51,13 +54,13 @@ impl World for Hosts {
 
     fn handle(&mut self, Event(event): Event, scheduler: &mut Scheduler<Event>) {
         match self.network.handle(scheduler, event) {
-            Some(Notice::Arrivals(conn, side)) => self.take(scheduler, conn, side),
-            Some(Notice::Connected(conn)) => {
+            Some(NetworkNotification::Arrivals(conn, side)) => self.take(scheduler, conn, side),
+            Some(NetworkNotification::Connected(conn)) => {
                 self.connections.push(conn);
                 self.awaited -= 1;
             }
-            Some(Notice::Accepted(_)) | None => {}
-            Some(Notice::ConnectFailed(_, why)) => panic!("no connection: {why:?}"),
+            Some(NetworkNotification::Accepted(_)) | None => {}
+            Some(NetworkNotification::ConnectFailed(_, why)) => panic!("no connection: {why:?}"),
         }
     }
 
@@ -74,7 +77,7 @@ impl World for Hosts {
 
 /// Runs events until no connection or reply is pending.
 fn settle(hosts: &mut Hosts, scheduler: &mut Scheduler<Event>) {
-    let limits = Limits {
+    let limits = RunLimits {
         heal_at: scheduler.now(),
         load_until: scheduler.now(),
         deadline: scheduler.now() + Duration::secs(60),
@@ -122,7 +125,7 @@ fn requests(criterion: &mut Criterion) {
                 hosts.awaited = hosts.connections.len();
                 for conn in &hosts.connections {
                     let network = &mut hosts.network;
-                    network.send(&mut scheduler, now, *conn, Side::Initiator, &1);
+                    network.send(&mut scheduler, now, *conn, ConnectionSide::Initiator, &1);
                 }
                 settle(&mut hosts, &mut scheduler);
             });

@@ -2,10 +2,13 @@
 //! of them 200 ms late, after a retransmission. The same seed always gives the same run.
 
 use rebound_engine::{
-    Distribution, Duration, Limits, Phase, Probability, Scheduler, StopReason, TieBreak, Time,
+    Distribution, Duration, Phase, Probability, RunLimits, Scheduler, StopReason, TieBreak, Time,
     World,
 };
-use rebound_net::{HostId, More, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
+use rebound_net::{
+    ConnectionSide, HostId, MoreArrivals, NetEvent, Network, NetworkNotification, PathProfile,
+    TcpTimers,
+};
 
 const SERVER: HostId = HostId(0);
 const CLIENT: HostId = HostId(1);
@@ -33,10 +36,11 @@ impl World for Hosts {
         let now = scheduler.now();
         match self.network.handle(scheduler, event) {
             // The client begins once it is connected.
-            Some(Notice::Connected(conn)) => {
-                self.network.send(scheduler, now, conn, Side::Initiator, &1);
+            Some(NetworkNotification::Connected(conn)) => {
+                self.network
+                    .send(scheduler, now, conn, ConnectionSide::Initiator, &1);
             }
-            Some(Notice::Arrivals(conn, side)) => {
+            Some(NetworkNotification::Arrivals(conn, side)) => {
                 while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
                     if let Ok((sent_at, message)) = arrival {
                         self.last = message;
@@ -44,13 +48,13 @@ impl World for Hosts {
                         self.network
                             .send(scheduler, now, conn, side, &(message + 1));
                     }
-                    if more == More::No {
+                    if more == MoreArrivals::No {
                         break;
                     }
                 }
             }
-            Some(Notice::Accepted(_)) | None => {}
-            Some(Notice::ConnectFailed(_, why)) => panic!("no connection: {why:?}"),
+            Some(NetworkNotification::Accepted(_)) | None => {}
+            Some(NetworkNotification::ConnectFailed(_, why)) => panic!("no connection: {why:?}"),
         }
     }
 
@@ -83,7 +87,7 @@ fn run(seed: u64) -> (StopReason, Time, u32) {
     hosts
         .network
         .connect(&mut scheduler, Time::ZERO, CLIENT, SERVER, 0);
-    let limits = Limits {
+    let limits = RunLimits {
         heal_at: Time::ZERO,
         load_until: Time::ZERO,
         deadline: Time::ZERO + Duration::secs(600),

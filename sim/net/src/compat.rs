@@ -2,10 +2,14 @@
 
 pub use crate::trace::TcpEvent as Note;
 pub use crate::types::CloseReason as Closing;
+pub use crate::{
+    ConnectionSide as Side, MoreArrivals as More, NetworkNotification as Notice,
+    OutgoingMessage as Sending,
+};
 
-use crate::connection::Content;
+use crate::connection::PipePayload;
 use crate::network::Network;
-use crate::types::{ConnId, More, NetEvent, Side};
+use crate::types::{ConnId, ConnectionSide, MoreArrivals, NetEvent};
 use rebound_engine::{ListIndex, Scheduler, Time};
 
 /// A handle to a received message, for [`Network::read`]. It is valid until the next send.
@@ -31,8 +35,8 @@ impl<M: Copy> Network<M> {
         &mut self,
         scheduler: &mut Scheduler<E>,
         conn: ConnId,
-        side: Side,
-    ) -> Option<(Arrival, More)> {
+        side: ConnectionSide,
+    ) -> Option<(Arrival, MoreArrivals)> {
         let slot = self.head_slot(conn, side)?;
         let (received, more) = self.receive(scheduler, conn, side)?;
         let arrival = received.map_or_else(Arrival::Closed, |_| Arrival::Message(self.stamp(slot)));
@@ -45,7 +49,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         scheduler: &mut Scheduler<E>,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
     ) -> Option<Parcel> {
         let slot = self.head_slot(conn, side)?;
         self.receive_single(scheduler, conn, side)?;
@@ -61,14 +65,14 @@ impl<M: Copy> Network<M> {
     pub fn read(&self, parcel: Parcel) -> (Time, &M) {
         if let Some(item) = self.items.get(parcel.slot).map(|node| &node.value)
             && item.deliver_at == parcel.stamp
-            && let Content::Message(message) = &item.content
+            && let PipePayload::Message(message) = &item.content
         {
             return (item.timing.sent_at, message);
         }
         panic!("stale Parcel: read a message before the next send or reset, or use `receive`");
     }
 
-    fn head_slot(&self, conn: ConnId, side: Side) -> Option<ListIndex> {
+    fn head_slot(&self, conn: ConnId, side: ConnectionSide) -> Option<ListIndex> {
         let pipes = &self.connections[self.live(conn)?].pipes;
         Some(pipes[side.other().sends().index()].first)
     }

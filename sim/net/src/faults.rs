@@ -6,7 +6,7 @@
 use crate::connection::{HandshakeWait, TcpState};
 use crate::network::Network;
 use crate::path::NONE;
-use crate::types::{ConnId, Direction, HostId, NetEvent, Side};
+use crate::types::{ConnId, ConnectionSide, Direction, HostId, NetEvent};
 use rebound_engine::{Duration, Probability, Scheduler, Time};
 
 impl<M: Copy> Network<M> {
@@ -28,7 +28,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         host: HostId,
-        mut gone: impl FnMut(ConnId, Side),
+        mut gone: impl FnMut(ConnId, ConnectionSide),
     ) {
         self.each_connection_of_host(host, |network, index, side| {
             let connection = &network.connections[index];
@@ -37,7 +37,7 @@ impl<M: Copy> Network<M> {
                 TcpState::Connecting | TcpState::Refusing => true,
                 TcpState::Accepted | TcpState::Established => false,
             };
-            if connection.ends[side.index()].done || (early && side == Side::Acceptor) {
+            if connection.ends[side.index()].done || (early && side == ConnectionSide::Acceptor) {
                 return;
             }
             let conn = network.id(index);
@@ -252,12 +252,12 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         index: usize,
-        side: Side,
+        side: ConnectionSide,
     ) {
         match self.connections[index].phase {
             TcpState::Free => unreachable!("a path's connections have begun"),
             TcpState::Connecting | TcpState::Refusing => {
-                if side == Side::Initiator {
+                if side == ConnectionSide::Initiator {
                     self.free(index);
                 }
                 return;
@@ -280,7 +280,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         index: usize,
-        sender: Side,
+        sender: ConnectionSide,
         all: bool,
     ) {
         let pipe = &mut self.connections[index].pipes[sender.sends().index()];
@@ -342,13 +342,16 @@ impl<M: Copy> Network<M> {
     fn each_connection_of_host(
         &mut self,
         host: HostId,
-        mut act: impl FnMut(&mut Self, usize, Side),
+        mut act: impl FnMut(&mut Self, usize, ConnectionSide),
     ) {
         self.each_path_of_host(host, |network, from, to| {
             let path = network.paths.index(from, to);
             network.each_connection(path, |network, index| {
                 let generation = network.connections[index].generation;
-                for (end, side) in [(from, Side::Initiator), (to, Side::Acceptor)] {
+                for (end, side) in [
+                    (from, ConnectionSide::Initiator),
+                    (to, ConnectionSide::Acceptor),
+                ] {
                     if end == host && network.connections[index].generation == generation {
                         act(network, index, side);
                     }

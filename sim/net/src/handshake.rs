@@ -3,14 +3,16 @@
 //! The initiator retransmits whether the SYN or its answer is lost. So a handshake is modelled as
 //! the one transmission that gets through, which is computed at the start and moved by faults.
 
-use crate::connection::{Handshake, HandshakeWait, Nagle, TcpState};
+use crate::connection::{Handshake, HandshakeWait, NagleState, TcpState};
 use crate::network::Network;
-use crate::types::{ConnId, ConnectFailure, Direction, HostId, NetEvent, Notice, Side};
+use crate::types::{
+    ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
+};
 use rebound_engine::{Scheduler, Time};
 
 impl<M: Copy> Network<M> {
-    /// Opens a connection whose first SYN leaves at `at`. [`Notice::Connected`] or
-    /// [`Notice::ConnectFailed`] follows, unless the initiator closes first.
+    /// Opens a connection whose first SYN leaves at `at`. [`NetworkNotification::Connected`] or
+    /// [`NetworkNotification::ConnectFailed`] follows, unless the initiator closes first.
     ///
     /// # Panics
     /// If `to` is not a server.
@@ -38,7 +40,7 @@ impl<M: Copy> Network<M> {
         connection.phase = TcpState::Connecting;
         connection.ends = Default::default();
         connection.nagle = None;
-        connection.ends[Side::Initiator.index()].cookie = cookie;
+        connection.ends[ConnectionSide::Initiator.index()].cookie = cookie;
         for direction in Direction::BOTH {
             let pipe = &mut connection.pipes[direction.index()];
             assert!(pipe.is_empty(), "a free place holds nothing");
@@ -70,14 +72,14 @@ impl<M: Copy> Network<M> {
     /// Attributes a new connection to `host`. It stays on the path of the host that opened it, just
     /// as processes on one machine share a path.
     pub fn attribute(&mut self, conn: ConnId, host: HostId) {
-        self.connections[conn.index as usize].hosts[Side::Initiator.index()] = host;
+        self.connections[conn.index as usize].hosts[ConnectionSide::Initiator.index()] = host;
     }
 
     /// Enables Nagle's algorithm at the initiator, as if it had not set `TCP_NODELAY`. Call this
     /// before its first send.
     pub fn clear_nodelay(&mut self, conn: ConnId) {
         if let Some(index) = self.live(conn) {
-            self.connections[index].nagle = Some(Nagle::default());
+            self.connections[index].nagle = Some(NagleState::default());
         }
     }
 
@@ -102,7 +104,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         conn: ConnId,
-    ) -> Option<Notice> {
+    ) -> Option<NetworkNotification> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         let handshake = &connection.handshake;
@@ -123,20 +125,21 @@ impl<M: Copy> Network<M> {
         }
         let answered_at = sched.now() + handshake.latencies[Direction::Backward.index()];
         sched.schedule(answered_at, NetEvent::SynAnswered(conn).into());
-        let listening = self.listening[connection.hosts[Side::Acceptor.index()].0 as usize];
+        let listening =
+            self.listening[connection.hosts[ConnectionSide::Acceptor.index()].0 as usize];
         connection.phase = if listening {
             TcpState::Accepted
         } else {
             TcpState::Refusing
         };
-        listening.then_some(Notice::Accepted(conn))
+        listening.then_some(NetworkNotification::Accepted(conn))
     }
 
     pub(super) fn syn_answered<E: Copy + From<NetEvent>>(
         &mut self,
         sched: &mut Scheduler<E>,
         conn: ConnId,
-    ) -> Option<Notice> {
+    ) -> Option<NetworkNotification> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         match connection.phase {
@@ -149,17 +152,20 @@ impl<M: Copy> Network<M> {
         }
         if connection.phase == TcpState::Refusing {
             self.free(index);
-            return Some(Notice::ConnectFailed(conn, ConnectFailure::Refused));
+            return Some(NetworkNotification::ConnectFailed(
+                conn,
+                ConnectFailure::Refused,
+            ));
         }
         connection.phase = TcpState::Established;
         connection.handshake.wait = HandshakeWait::Nothing;
-        let there = !connection.ends[Side::Initiator.index()].is_gone();
-        self.arm(sched, index, Side::Initiator);
-        there.then_some(Notice::Connected(conn))
+        let there = !connection.ends[ConnectionSide::Initiator.index()].is_gone();
+        self.arm(sched, index, ConnectionSide::Initiator);
+        there.then_some(NetworkNotification::Connected(conn))
     }
 
     #[cold]
-    pub(super) fn syn_timed_out(&mut self, conn: ConnId) -> Option<Notice> {
+    pub(super) fn syn_timed_out(&mut self, conn: ConnId) -> Option<NetworkNotification> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         if connection.handshake.wait == HandshakeWait::Arrival {
@@ -169,12 +175,15 @@ impl<M: Copy> Network<M> {
             TcpState::Free | TcpState::Established => return None,
             TcpState::Connecting | TcpState::Refusing => self.free(index),
             TcpState::Accepted => {
-                if connection.ends[Side::Initiator.index()].is_gone() {
+                if connection.ends[ConnectionSide::Initiator.index()].is_gone() {
                     return None;
                 }
-                self.finish(index, Side::Initiator, true);
+                self.finish(index, ConnectionSide::Initiator, true);
             }
         }
-        Some(Notice::ConnectFailed(conn, ConnectFailure::TimedOut))
+        Some(NetworkNotification::ConnectFailed(
+            conn,
+            ConnectFailure::TimedOut,
+        ))
     }
 }

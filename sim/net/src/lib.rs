@@ -7,7 +7,7 @@
 //! replication link (new → old) of a failover can be slow, lossy or cut independently.
 //!
 //! A world owns a [`Network`], passes it every [`NetEvent`] that is due, and acts on the returned
-//! [`Notice`]: a connection was established or failed, or one of its ends has data to receive.
+//! [`NetworkNotification`]: a connection was established or failed, or one of its ends has data to receive.
 //!
 //! # Example
 //! `cargo run -p rebound-net --example ping_with_loss`:
@@ -33,8 +33,8 @@ mod types;
 #[doc(hidden)]
 pub use compat::*;
 pub use network::Network;
-pub use trace::{Sending, TcpEvent};
+pub use trace::{OutgoingMessage, TcpEvent};
 pub use types::{
-    CloseReason, ConnId, ConnectFailure, Direction, HostId, More, NetEvent, Notice, PathProfile,
-    Received, Side, TcpTimers,
+    CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, MoreArrivals, NetEvent,
+    NetworkNotification, PathProfile, Received, TcpTimers,
 };

@@ -14,13 +14,13 @@
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.
 //! - ACKs matter only when a cut loses them, because retries can then run out.
 
-use crate::connection::{Connection, Content, PipeItems, TcpState};
+use crate::connection::{Connection, PipeItems, PipePayload, TcpState};
 use crate::path::{NONE, Paths};
 use crate::types::{
-    CloseReason, ConnId, Direction, HostId, More, NetEvent, Notice, PathProfile, Received, Side,
-    TcpTimers,
+    CloseReason, ConnId, ConnectionSide, Direction, HostId, MoreArrivals, NetEvent,
+    NetworkNotification, PathProfile, Received, TcpTimers,
 };
-use rebound_engine::{Chooser, Scheduler, Time, memory};
+use rebound_engine::{RandomChooser, Scheduler, Time, memory};
 
 /// TCP connections between hosts, carrying messages of type `M`.
 ///
@@ -59,7 +59,7 @@ impl<M: Copy> Network<M> {
         servers: u32,
         profiles: Vec<PathProfile>,
         tcp: TcpTimers,
-        chooser: &mut Chooser,
+        chooser: &mut RandomChooser,
     ) -> Self {
         Network {
             connections: Vec::new(),
@@ -172,7 +172,7 @@ impl<M: Copy> Network<M> {
 
     /// Stores a caller-defined cookie for one end of a connection, unless the connection is gone.
     /// The acceptor's cookie starts at zero.
-    pub fn set_cookie(&mut self, conn: ConnId, side: Side, cookie: u32) {
+    pub fn set_cookie(&mut self, conn: ConnId, side: ConnectionSide, cookie: u32) {
         if let Some(index) = self.live(conn) {
             self.connections[index].ends[side.index()].cookie = cookie;
         }
@@ -180,13 +180,13 @@ impl<M: Copy> Network<M> {
 
     /// Returns the cookie of one end. It stays readable until the connection's slot is reused.
     #[inline]
-    pub fn cookie(&self, conn: ConnId, side: Side) -> u32 {
+    pub fn cookie(&self, conn: ConnId, side: ConnectionSide) -> u32 {
         self.connections[conn.index as usize].ends[side.index()].cookie
     }
 
     /// Returns the peer's host, the host at `side`, and the cookie at `side`.
     #[inline]
-    pub fn receiver(&self, conn: ConnId, side: Side) -> (HostId, HostId, u32) {
+    pub fn receiver(&self, conn: ConnId, side: ConnectionSide) -> (HostId, HostId, u32) {
         let connection = &self.connections[conn.index as usize];
         let hosts = connection.hosts;
         let cookie = connection.ends[side.index()].cookie;
@@ -195,14 +195,14 @@ impl<M: Copy> Network<M> {
 
     /// Returns the host at one end. It stays readable until the connection's slot is reused.
     #[inline]
-    pub fn host(&self, conn: ConnId, side: Side) -> HostId {
+    pub fn host(&self, conn: ConnId, side: ConnectionSide) -> HostId {
         self.connections[conn.index as usize].hosts[side.index()]
     }
 
     /// Returns whether a send from `side` would be transmitted: the connection exists, and that end
     /// has neither closed nor forgotten it.
     #[inline]
-    pub fn can_send(&self, conn: ConnId, side: Side) -> bool {
+    pub fn can_send(&self, conn: ConnId, side: ConnectionSide) -> bool {
         self.live(conn).is_some_and(|index| {
             let end = &self.connections[index].ends[side.index()];
             !end.done && !end.forgotten
@@ -216,19 +216,19 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
     ) {
         let Some(index) = self.live(conn) else {
             return;
         };
         let connection = &self.connections[index];
         let end = &connection.ends[side.index()];
-        let early = side == Side::Initiator && connection.phase != TcpState::Established;
+        let early = side == ConnectionSide::Initiator && connection.phase != TcpState::Established;
         if end.done || end.forgotten || early {
             self.abort(sched, at, conn, side);
             return;
         }
-        self.transmit(sched, at, index, side, Content::Fin);
+        self.transmit(sched, at, index, side, PipePayload::Fin);
         self.finish(index, side, false);
     }
 
@@ -239,7 +239,7 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
     ) {
         let Some(index) = self.live(conn) else {
             return;
@@ -252,7 +252,11 @@ impl<M: Copy> Network<M> {
         match connection.phase {
             TcpState::Free => unreachable!("a live connection has begun"),
             TcpState::Connecting | TcpState::Refusing => {
-                assert_eq!(side, Side::Initiator, "the acceptor does not have it yet");
+                assert_eq!(
+                    side,
+                    ConnectionSide::Initiator,
+                    "the acceptor does not have it yet"
+                );
                 self.free(index);
                 return;
             }
@@ -262,7 +266,7 @@ impl<M: Copy> Network<M> {
             let at = at.max(sched.now());
             let pipe = &mut connection.pipes[side.sends().index()];
             self.in_flight -= pipe.lose_unsent(&mut self.items, at) as u64;
-            self.transmit(sched, at, index, side, Content::Rst);
+            self.transmit(sched, at, index, side, PipePayload::Rst);
         }
         self.finish(index, side, true);
     }
@@ -285,7 +289,7 @@ impl<M: Copy> Network<M> {
         for direction in Direction::BOTH {
             let pipe = &mut self.connections[index].pipes[direction.index()];
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;
-            self.transmit(sched, at, index, direction.sender(), Content::Rst);
+            self.transmit(sched, at, index, direction.sender(), PipePayload::Rst);
         }
     }
 
@@ -296,7 +300,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         event: NetEvent,
-    ) -> Option<Notice> {
+    ) -> Option<NetworkNotification> {
         match event {
             NetEvent::Arrives(conn, side) => {
                 let index = self.live(conn)?;
@@ -310,14 +314,14 @@ impl<M: Copy> Network<M> {
                     self.arm(sched, index, side);
                     return None;
                 }
-                if connection.phase != TcpState::Established && side == Side::Initiator {
+                if connection.phase != TcpState::Established && side == ConnectionSide::Initiator {
                     return None; // The handshake's end lets it in.
                 }
                 if connection.ends[side.index()].forgotten {
                     self.answer_with_reset(sched, index, side);
                     return None;
                 }
-                Some(Notice::Arrivals(conn, side))
+                Some(NetworkNotification::Arrivals(conn, side))
             }
             NetEvent::SynArrives(conn) => self.syn_arrives(sched, conn),
             NetEvent::SynAnswered(conn) => self.syn_answered(sched, conn),
@@ -336,7 +340,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
     ) -> Option<(Time, M)> {
         let now = sched.now();
         let index = self.live(conn)?;
@@ -355,7 +359,7 @@ impl<M: Copy> Network<M> {
         if next_at != Time::NEVER {
             sched.schedule(next_at, NetEvent::Arrives(conn, side).into());
         }
-        let Content::Message(message) = head.content else {
+        let PipePayload::Message(message) = head.content else {
             unreachable!("the head was just seen to be a message");
         };
         Some((head.timing.sent_at, message))
@@ -363,22 +367,22 @@ impl<M: Copy> Network<M> {
 
     /// Takes the next arrival at an end, and reports whether more may be due.
     ///
-    /// After [`Notice::Arrivals`], call this until it returns `None` or [`More::No`], or close the
+    /// After [`NetworkNotification::Arrivals`], call this until it returns `None` or [`MoreArrivals::No`], or close the
     /// end. Later arrivals are announced only after that.
     #[inline]
     pub fn receive<E: Copy + From<NetEvent>>(
         &mut self,
         sched: &mut Scheduler<E>,
         conn: ConnId,
-        side: Side,
-    ) -> Option<(Received<M>, More)> {
+        side: ConnectionSide,
+    ) -> Option<(Received<M>, MoreArrivals)> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.index()];
         if end.timed_out {
             end.timed_out = false;
             self.finish(index, side, true);
-            return Some((Err(CloseReason::TimedOut), More::No));
+            return Some((Err(CloseReason::TimedOut), MoreArrivals::No));
         }
         if end.done || end.forgotten {
             return None;
@@ -391,24 +395,24 @@ impl<M: Copy> Network<M> {
         let head = pipe.pop(&mut self.items);
         let (sent_at, content) = (head.timing.sent_at, head.content);
         let more = if pipe.is_empty() {
-            More::No
+            MoreArrivals::No
         } else if pipe.due(&self.items) <= sched.now() {
-            More::Perhaps
+            MoreArrivals::Perhaps
         } else {
             self.arm(sched, index, side);
-            More::No
+            MoreArrivals::No
         };
         self.in_flight -= 1;
         if self.connections[index].pipes[side.sends().index()].cut {
             self.lose_acknowledgement(sched, index, side, sent_at);
         }
         let how = match content {
-            Content::Message(message) => return Some((Ok((sent_at, message)), more)),
-            Content::Fin => CloseReason::Fin,
-            Content::Rst => CloseReason::Reset,
+            PipePayload::Message(message) => return Some((Ok((sent_at, message)), more)),
+            PipePayload::Fin => CloseReason::Fin,
+            PipePayload::Rst => CloseReason::Reset,
         };
         self.finish(index, side, how == CloseReason::Reset);
-        Some((Err(how), More::No))
+        Some((Err(how), MoreArrivals::No))
     }
 
     /// Returns the slot of `conn`, unless the connection is gone.
@@ -435,7 +439,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         index: usize,
-        side: Side,
+        side: ConnectionSide,
     ) {
         let id = self.id(index);
         let pipe = &mut self.connections[index].pipes[side.other().sends().index()];
@@ -453,7 +457,7 @@ impl<M: Copy> Network<M> {
 
     /// Marks the process at `side` as finished with the connection. With `forgotten`, so is its
     /// kernel.
-    pub(super) fn finish(&mut self, index: usize, side: Side, forgotten: bool) {
+    pub(super) fn finish(&mut self, index: usize, side: ConnectionSide, forgotten: bool) {
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.index()];
         assert!(!end.done, "an end is finished once");

@@ -5,7 +5,7 @@
 
 use crate::timers::{MAX_LOSSES, losses};
 use crate::types::{ConnId, Direction, HostId, PathProfile};
-use rebound_engine::{ChoiceTopic, Chooser, Duration, Probability, StreamId, StreamName};
+use rebound_engine::{ChoiceTopic, Duration, Probability, RandomChooser, StreamId, StreamName};
 
 /// The index of no connection.
 pub(super) const NONE: u32 = u32::MAX;
@@ -67,14 +67,14 @@ impl PathFaults {
 
 /// The constant properties of one direction of a path. Each pipe has a copy, which saves a lookup.
 #[derive(Copy, Clone)]
-pub(super) struct Route {
+pub(super) struct PathProperties {
     pub latencies: StreamId,
     profile: u16,
 }
 
 /// The random draws for one segment.
 #[derive(Copy, Clone)]
-pub(super) struct SegmentDraw {
+pub(super) struct SegmentRandomDraws {
     /// Its one-way delay, the same for every transmission.
     pub latency: Duration,
     /// The number of consecutive lost transmissions.
@@ -97,7 +97,7 @@ impl Paths {
         names: &[String],
         servers: u32,
         profiles: Vec<PathProfile>,
-        chooser: &mut Chooser,
+        chooser: &mut RandomChooser,
     ) -> Paths {
         assert!(!profiles.is_empty(), "a network needs a profile");
         assert!(servers as usize <= names.len(), "servers are hosts");
@@ -191,10 +191,15 @@ impl Paths {
     }
 
     /// Returns the route of one direction, and registers its stream if necessary.
-    pub fn route(&mut self, path: u32, direction: Direction, chooser: &mut Chooser) -> Route {
+    pub fn route(
+        &mut self,
+        path: u32,
+        direction: Direction,
+        chooser: &mut RandomChooser,
+    ) -> PathProperties {
         let index = direction.index();
         let latencies = self.path(path).latencies[index];
-        Route {
+        PathProperties {
             latencies: latencies.unwrap_or_else(|| self.register(path, direction, chooser)),
             profile: self.path(path).profiles[index],
         }
@@ -207,9 +212,9 @@ impl Paths {
         &mut self,
         (path, conn): (u32, ConnId),
         direction: Direction,
-        route: Route,
-        chooser: &mut Chooser,
-    ) -> SegmentDraw {
+        route: PathProperties,
+        chooser: &mut RandomChooser,
+    ) -> SegmentRandomDraws {
         let profile = &self.profiles[usize::from(route.profile)];
         let delay = ChoiceTopic::from(DELAYS[direction.index()]).part_of(conn.number());
         let mut latency = chooser.sample(route.latencies, delay, &profile.latency);
@@ -224,7 +229,7 @@ impl Paths {
         } else {
             self.draw_losses((path, conn), direction, probability, chooser)
         };
-        SegmentDraw { latency, losses }
+        SegmentRandomDraws { latency, losses }
     }
 
     #[inline(never)]
@@ -233,7 +238,7 @@ impl Paths {
         (path, conn): (u32, ConnId),
         direction: Direction,
         probability: Probability,
-        chooser: &mut Chooser,
+        chooser: &mut RandomChooser,
     ) -> u32 {
         let index = direction.index();
         let stream = self.paths[path as usize].losses[index].unwrap_or_else(|| {
@@ -249,7 +254,12 @@ impl Paths {
     }
 
     #[cold]
-    fn register(&mut self, path: u32, direction: Direction, chooser: &mut Chooser) -> StreamId {
+    fn register(
+        &mut self,
+        path: u32,
+        direction: Direction,
+        chooser: &mut RandomChooser,
+    ) -> StreamId {
         let [name, _] = self.stream_names(path, direction);
         let stream = chooser.stream(name);
         self.paths[path as usize].latencies[direction.index()] = Some(stream);

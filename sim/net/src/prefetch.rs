@@ -4,8 +4,8 @@ use std::mem::offset_of;
 
 use crate::connection::Connection;
 use crate::network::Network;
-use crate::types::{ConnId, Side};
-use rebound_engine::{Chooser, prefetch};
+use crate::types::{ConnId, ConnectionSide};
+use rebound_engine::{RandomChooser, prefetch};
 
 #[doc(hidden)]
 impl<M> Network<M> {
@@ -18,7 +18,7 @@ impl<M> Network<M> {
 
     /// Prefetches the draw for the next segment that `side` sends. It reads the connection.
     #[inline]
-    pub fn prefetch_sending(&self, conn: ConnId, side: Side, chooser: &Chooser) {
+    pub fn prefetch_sending(&self, conn: ConnId, side: ConnectionSide, chooser: &RandomChooser) {
         let connection = &self.connections[conn.index as usize];
         if let Some(route) = connection.pipes[side.sends().index()].route {
             chooser.prefetch(route.latencies);
@@ -36,7 +36,7 @@ impl<M> Network<M> {
 
     /// Prefetches the next arrival at `side`. It reads the connection.
     #[inline]
-    pub fn prefetch_arrival(&self, conn: ConnId, side: Side) {
+    pub fn prefetch_arrival(&self, conn: ConnId, side: ConnectionSide) {
         let pipes = &self.connections[conn.index as usize].pipes;
         if let Some(item) = pipes[side.other().sends().index()].front(&self.items) {
             prefetch::whole(item);

@@ -1,8 +1,8 @@
 //! Retransmission timeouts, and resets from ends that have forgotten a connection.
 
-use crate::connection::Content;
+use crate::connection::PipePayload;
 use crate::network::Network;
-use crate::types::{ConnId, NetEvent, Notice, Side};
+use crate::types::{ConnId, ConnectionSide, NetEvent, NetworkNotification};
 use rebound_engine::{Scheduler, Time};
 
 impl<M: Copy> Network<M> {
@@ -13,7 +13,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         index: usize,
-        side: Side,
+        side: ConnectionSide,
         sent_at: Time,
     ) {
         let id = self.id(index);
@@ -31,7 +31,7 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         index: usize,
-        side: Side,
+        side: ConnectionSide,
         sent_at: Time,
     ) {
         let sender = side.other();
@@ -46,15 +46,15 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         index: usize,
-        side: Side,
+        side: ConnectionSide,
     ) {
         let pipe = &mut self.connections[index].pipes[side.other().sends().index()];
         let answered = pipe
             .front(&self.items)
-            .is_some_and(|item| !matches!(item.content, Content::Rst));
+            .is_some_and(|item| !matches!(item.content, PipePayload::Rst));
         self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         if answered {
-            self.transmit(sched, sched.now(), index, side, Content::Rst);
+            self.transmit(sched, sched.now(), index, side, PipePayload::Rst);
         }
     }
 
@@ -63,8 +63,8 @@ impl<M: Copy> Network<M> {
         &mut self,
         sched: &mut Scheduler<E>,
         conn: ConnId,
-        side: Side,
-    ) -> Option<Notice> {
+        side: ConnectionSide,
+    ) -> Option<NetworkNotification> {
         let index = self.live(conn)?;
         let limit = self.timers.retries_limit;
         let connection = &mut self.connections[index];
@@ -86,6 +86,6 @@ impl<M: Copy> Network<M> {
         end.timed_out = notify;
         end.forgotten = true;
         self.free_if_gone(index);
-        notify.then_some(Notice::Arrivals(conn, side))
+        notify.then_some(NetworkNotification::Arrivals(conn, side))
     }
 }

@@ -1,8 +1,8 @@
 //! The send path: coalescing of writes into segments, and the draws for each segment.
 
-use crate::connection::{Content, NagleDecision, SegmentTiming, TcpState};
+use crate::connection::{NagleDecision, PipePayload, SegmentTiming, TcpState};
 use crate::network::Network;
-use crate::types::{ConnId, NetEvent, Side};
+use crate::types::{ConnId, ConnectionSide, NetEvent};
 use rebound_engine::{Scheduler, Time};
 
 impl<M: Copy> Network<M> {
@@ -14,7 +14,7 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
         message: &M,
     ) {
         let Some(index) = self.live(conn) else {
@@ -27,7 +27,7 @@ impl<M: Copy> Network<M> {
         }
         assert!(
             connection.phase == TcpState::Established
-                || (connection.phase == TcpState::Accepted && side == Side::Acceptor),
+                || (connection.phase == TcpState::Accepted && side == ConnectionSide::Acceptor),
             "an end sends when it has the connection"
         );
         let peer = &connection.ends[side.other().index()];
@@ -35,7 +35,7 @@ impl<M: Copy> Network<M> {
         let at = at.max(sched.now()).max(pipe.last_sent_at);
         let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.may_fast_retransmit(at));
         if !alone || pipe.cut || pipe.ended || peer.done || connection.nagle.is_some() {
-            return self.transmit(sched, at, index, side, Content::Message(*message));
+            return self.transmit(sched, at, index, side, PipePayload::Message(*message));
         }
         // The fast path: no segment to join, no ACK to wait for, and no fast retransmit to trigger.
         let path = (connection.path, conn);
@@ -44,7 +44,7 @@ impl<M: Copy> Network<M> {
             .draw(path, side.sends(), pipe.route(), &mut sched.chooser);
         let timing = SegmentTiming::new(at, drawn, &self.timers);
         self.in_flight += 1;
-        if let Some(due) = pipe.push(&mut self.items, timing, || Content::Message(*message)) {
+        if let Some(due) = pipe.push(&mut self.items, timing, || PipePayload::Message(*message)) {
             sched.schedule(due, NetEvent::Arrives(conn, side.other()).into());
         }
         if timing.is_late(self.timers.retries_limit) {
@@ -59,8 +59,8 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         at: Time,
         index: usize,
-        side: Side,
-        content: Content<M>,
+        side: ConnectionSide,
+        content: PipePayload<M>,
     ) {
         let direction = side.sends();
         let id = self.id(index);
@@ -75,10 +75,10 @@ impl<M: Copy> Network<M> {
             Some(last) if last.timing.sent_at == at => NagleDecision::With(last.timing),
             Some(_) | None => NagleDecision::At(at),
         };
-        if let (Some(nagle), Side::Initiator) = (&mut connection.nagle, side) {
+        if let (Some(nagle), ConnectionSide::Initiator) = (&mut connection.nagle, side) {
             placement = match content {
-                Content::Message(_) => nagle.place_message(pipe, &self.items, at),
-                Content::Fin | Content::Rst => {
+                PipePayload::Message(_) => nagle.place_message(pipe, &self.items, at),
+                PipePayload::Fin | PipePayload::Rst => {
                     nagle.place_close(pipe, &mut self.items, at, &self.timers)
                 }
             };
@@ -99,8 +99,8 @@ impl<M: Copy> Network<M> {
             }
         };
         match content {
-            Content::Message(_) => {}
-            Content::Fin | Content::Rst => pipe.ended = true,
+            PipePayload::Message(_) => {}
+            PipePayload::Fin | PipePayload::Rst => pipe.ended = true,
         }
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || content) {
@@ -109,7 +109,7 @@ impl<M: Copy> Network<M> {
         let connection = &mut self.connections[index];
         let new = connection.nagle.is_some() && !joined;
         if new && connection.update_acks(&mut self.items, side, timing, &self.timers) {
-            self.arm(sched, index, Side::Acceptor);
+            self.arm(sched, index, ConnectionSide::Acceptor);
         }
         if timing.is_late(self.timers.retries_limit) {
             self.arm_retries(sched, index, side, at);

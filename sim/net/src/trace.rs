@@ -9,7 +9,7 @@ use crate::types::{CloseReason, ConnId, ConnectFailure, HostId};
 /// If no [`TcpEvent::Delivered`] follows, it was lost or was still in flight at the end of the run.
 /// Messages of one connection and sender arrive in the order in which they were sent.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Sending<M> {
+pub struct OutgoingMessage<M> {
     /// The send time. It is after the latest trace event if the sender is still busy, and never
     /// before.
     pub at: Time,

@@ -29,19 +29,19 @@ impl ConnId {
 
 /// An end of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Side {
+pub enum ConnectionSide {
     /// The end that opened it.
     Initiator,
     /// The end that accepted it.
     Acceptor,
 }
 
-impl Side {
+impl ConnectionSide {
     /// Returns the other end.
-    pub const fn other(self) -> Side {
+    pub const fn other(self) -> ConnectionSide {
         match self {
-            Side::Initiator => Side::Acceptor,
-            Side::Acceptor => Side::Initiator,
+            ConnectionSide::Initiator => ConnectionSide::Acceptor,
+            ConnectionSide::Acceptor => ConnectionSide::Initiator,
         }
     }
 
@@ -49,8 +49,8 @@ impl Side {
     #[inline]
     pub const fn sends(self) -> Direction {
         match self {
-            Side::Initiator => Direction::Forward,
-            Side::Acceptor => Direction::Backward,
+            ConnectionSide::Initiator => Direction::Forward,
+            ConnectionSide::Acceptor => Direction::Backward,
         }
     }
 
@@ -58,8 +58,8 @@ impl Side {
     #[inline]
     pub(super) const fn index(self) -> usize {
         match self {
-            Side::Initiator => 0,
-            Side::Acceptor => 1,
+            ConnectionSide::Initiator => 0,
+            ConnectionSide::Acceptor => 1,
         }
     }
 }
@@ -88,10 +88,10 @@ impl Direction {
 
     /// Returns the end that sends in this direction.
     #[inline]
-    pub const fn sender(self) -> Side {
+    pub const fn sender(self) -> ConnectionSide {
         match self {
-            Direction::Forward => Side::Initiator,
-            Direction::Backward => Side::Acceptor,
+            Direction::Forward => ConnectionSide::Initiator,
+            Direction::Backward => ConnectionSide::Acceptor,
         }
     }
 
@@ -150,14 +150,14 @@ pub enum NetEvent {
     /// The initiator gives up, because no SYN was answered.
     SynGivenUp(ConnId),
     /// A segment reaches this end.
-    Arrives(ConnId, Side),
+    Arrives(ConnId, ConnectionSide),
     /// This end's retransmissions may have run out.
-    RetriesOver(ConnId, Side),
+    RetriesOver(ConnId, ConnectionSide),
 }
 
 /// The network's report to the world after an event.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Notice {
+pub enum NetworkNotification {
     /// The acceptor's kernel has completed the handshake: the process may accept.
     Accepted(ConnId),
     /// The initiator's connect succeeded.
@@ -165,7 +165,7 @@ pub enum Notice {
     /// The initiator's connect failed; the connection is gone.
     ConnectFailed(ConnId, ConnectFailure),
     /// This end has data or a close to [receive](crate::Network::receive).
-    Arrivals(ConnId, Side),
+    Arrivals(ConnId, ConnectionSide),
 }
 
 /// An arrival at one end of a connection: a message with its send time, or the connection's end.
@@ -173,7 +173,7 @@ pub type Received<M> = Result<(Time, M), CloseReason>;
 
 /// A hint whether another arrival is due at the same instant.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum More {
+pub enum MoreArrivals {
     /// Nothing more is due.
     No,
     /// The caller must receive again.

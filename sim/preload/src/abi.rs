@@ -1,6 +1,6 @@
 //! The memory layout and constants that the simulator and the guest share.
 //!
-//! A guest thread stores a system call in [`Shared`], wakes the simulator and sleeps until it gets
+//! A guest thread stores a system call in [`SharedMemoryLayout`], wakes the simulator and sleeps until it gets
 //! the result. Two caches reduce a turn of the event loop to one such round trip: `epoll_wait`
 //! returns copies of the readable data, and socket writes collect in a journal.
 
@@ -13,7 +13,7 @@ pub const MAX_THREADS: usize = 64;
 pub const FIRST_VIRTUAL_FD: usize = 32;
 /// One more than the highest descriptor that the simulator assigns.
 pub const MAX_FDS: usize = 1 << 16;
-/// The capacity of [`Shared::journal`], in bytes.
+/// The capacity of [`SharedMemoryLayout::journal`], in bytes.
 pub const JOURNAL_BYTES: usize = 1 << 18;
 /// The size of `struct epoll_event`, in bytes.
 pub const EPOLL_EVENT_BYTES: usize = 12;
@@ -56,12 +56,12 @@ pub mod request {
 
 /// An append-only byte buffer in shared memory.
 #[repr(C)]
-pub struct Buffer<const N: usize> {
+pub struct SharedByteBuffer<const N: usize> {
     len: AtomicU32,
     bytes: UnsafeCell<[u8; N]>,
 }
 
-impl<const N: usize> Buffer<N> {
+impl<const N: usize> SharedByteBuffer<N> {
     /// Returns the number of bytes in the buffer.
     pub fn used(&self) -> usize {
         // The other process can store any value here.
@@ -111,8 +111,8 @@ impl<const N: usize> Buffer<N> {
 /// The descriptor state that lets the guest serve a call without the simulator.
 #[repr(C)]
 #[non_exhaustive]
-pub struct Descriptor {
-    /// The offset in [`Shared::read_ahead`] of the next unread byte.
+pub struct SharedDescriptorState {
+    /// The offset in [`SharedMemoryLayout::read_ahead`] of the next unread byte.
     pub start: AtomicU32,
     /// The offset after the last one.
     pub end: AtomicU32,
@@ -125,7 +125,7 @@ pub struct Descriptor {
 /// The memory that one server, its children and the simulator share. All zeros is a valid value.
 #[repr(C)]
 #[non_exhaustive]
-pub struct Shared {
+pub struct SharedMemoryLayout {
     /// A futex: 1 when a call is waiting for the simulator.
     pub to_simulator: AtomicU32,
     /// One futex per thread slot: 1 when that thread may run.
@@ -151,12 +151,12 @@ pub struct Shared {
     /// True if the guest reports reads and writes of files.
     pub watch_files: AtomicBool,
     /// The cached state of each descriptor.
-    pub descriptors: [Descriptor; MAX_FDS],
+    pub descriptors: [SharedDescriptorState; MAX_FDS],
     /// The result of `epoll_wait`.
-    pub events: Buffer<{ EPOLL_EVENT_BYTES * 4_096 }>,
+    pub events: SharedByteBuffer<{ EPOLL_EVENT_BYTES * 4_096 }>,
     /// Copies of the data that sockets have ready. The next call invalidates them.
-    pub read_ahead: Buffer<{ 1 << 20 }>,
+    pub read_ahead: SharedByteBuffer<{ 1 << 20 }>,
     /// The reads and writes since the last call. Each entry is a descriptor and a length, both
     /// `u32`, followed by the bytes unless the length has [`JOURNAL_READ`] set.
-    pub journal: Buffer<JOURNAL_BYTES>,
+    pub journal: SharedByteBuffer<JOURNAL_BYTES>,
 }

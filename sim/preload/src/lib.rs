@@ -5,7 +5,7 @@
 //! function. Only one thread runs at a time, either a server's or the simulator's.
 //!
 //! The crate is compiled twice. With `--cfg preload` it is the *guest*: a `no_std` shared library.
-//! Otherwise it is the simulator's safe interface to that library: [`LIBRARY`], [`Channel`] and
+//! Otherwise it is the simulator's safe interface to that library: [`LIBRARY`], [`SharedMemoryChannel`] and
 //! [`preload`]. On platforms other than Linux on x86-64 the crate is empty.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -24,7 +24,7 @@ mod spawn;
 mod syscall;
 
 #[cfg(not(preload))]
-pub use {channel::Channel, spawn::preload};
+pub use {channel::SharedMemoryChannel, spawn::preload};
 
 /// The guest, as an ELF shared object.
 #[cfg(not(preload))]

@@ -4,7 +4,7 @@ use crate::abi::DATA_DIRECTORY;
 
 /// The classification of a path.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Location {
+pub(crate) enum FilePathClass {
     /// Something in the private directory. The relative path begins at this offset.
     Private(usize),
     /// The private directory, by its absolute path.
@@ -20,39 +20,39 @@ pub(crate) enum Location {
 }
 
 /// Classifies `path`, given that the working directory is the private directory.
-pub(crate) fn locate(path: &[u8]) -> Location {
+pub(crate) fn locate(path: &[u8]) -> FilePathClass {
     let components = || path.split(|byte| *byte == b'/');
     let private = |location| {
         if components().any(|component| component == b"..") {
-            Location::Hidden
+            FilePathClass::Hidden
         } else {
             location
         }
     };
     if path.first() != Some(&b'/') {
-        return private(Location::Private(0));
+        return private(FilePathClass::Private(0));
     }
     if let Some(rest) = path.strip_prefix(DATA_DIRECTORY.as_bytes())
         && matches!(rest, [] | [b'/', ..])
         && components().all(|component| component != b"..")
     {
         return match rest.iter().position(|byte| *byte != b'/') {
-            Some(start) => Location::Private(DATA_DIRECTORY.len() + start),
-            None => Location::PrivateRoot,
+            Some(start) => FilePathClass::Private(DATA_DIRECTORY.len() + start),
+            None => FilePathClass::PrivateRoot,
         };
     }
     let name = components().next_back().unwrap_or_default();
     match path {
-        b"/dev/null" => Location::Null,
-        b"/dev/urandom" | b"/dev/random" => Location::Random,
+        b"/dev/null" => FilePathClass::Null,
+        b"/dev/urandom" | b"/dev/random" => FilePathClass::Random,
         _ if name
             .split(|byte| *byte == b'.')
             .skip(1)
             .any(|part| part == b"so") =>
         {
-            Location::Library
+            FilePathClass::Library
         }
-        _ => Location::Hidden,
+        _ => FilePathClass::Hidden,
     }
 }
 
@@ -63,20 +63,20 @@ mod tests {
     #[test]
     fn only_the_private_directory_and_libraries_are_visible() {
         for (path, location) in [
-            ("dump.rdb", Location::Private(0)),
-            ("/data/nodes.conf", Location::Private(6)),
-            ("/data//etc/passwd", Location::Private(7)),
-            ("/data", Location::PrivateRoot),
-            ("/data/", Location::PrivateRoot),
-            ("/database", Location::Hidden),
-            ("/data/../etc/passwd", Location::Hidden),
-            ("../other/dump.rdb", Location::Hidden),
-            ("/proc/cpuinfo", Location::Hidden),
-            ("/etc/resolv.sock", Location::Hidden),
-            ("/dev/urandom", Location::Random),
-            ("/dev/null", Location::Null),
-            ("/etc/ld.so.cache", Location::Library),
-            ("/opt/bin/../lib/libgcc_s.so.1", Location::Library),
+            ("dump.rdb", FilePathClass::Private(0)),
+            ("/data/nodes.conf", FilePathClass::Private(6)),
+            ("/data//etc/passwd", FilePathClass::Private(7)),
+            ("/data", FilePathClass::PrivateRoot),
+            ("/data/", FilePathClass::PrivateRoot),
+            ("/database", FilePathClass::Hidden),
+            ("/data/../etc/passwd", FilePathClass::Hidden),
+            ("../other/dump.rdb", FilePathClass::Hidden),
+            ("/proc/cpuinfo", FilePathClass::Hidden),
+            ("/etc/resolv.sock", FilePathClass::Hidden),
+            ("/dev/urandom", FilePathClass::Random),
+            ("/dev/null", FilePathClass::Null),
+            ("/etc/ld.so.cache", FilePathClass::Library),
+            ("/opt/bin/../lib/libgcc_s.so.1", FilePathClass::Library),
         ] {
             assert_eq!(locate(path.as_bytes()), location, "{path}");
         }

@@ -30,63 +30,63 @@ const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 /// `struct sock_filter`: opcode, instructions to skip if true and if false, operand.
 #[derive(Copy, Clone)]
 #[repr(C)]
-struct Instruction(u16, u8, u8, u32);
+struct BpfInstruction(u16, u8, u8, u32);
 
 /// A list of rules, of which the first that matches decides.
-pub(crate) struct Filter {
-    program: [Instruction; 128],
+pub(crate) struct SeccompFilter {
+    program: [BpfInstruction; 128],
     len: usize,
 }
 
-impl Filter {
+impl SeccompFilter {
     /// Starts a filter that kills a process for using the 32-bit system call interface.
-    pub(crate) fn new() -> Filter {
-        let empty = Filter {
-            program: [Instruction(0, 0, 0, 0); 128],
+    pub(crate) fn new() -> SeccompFilter {
+        let empty = SeccompFilter {
+            program: [BpfInstruction(0, 0, 0, 0); 128],
             len: 0,
         };
         empty.with([
-            Instruction(LOAD, 0, 0, ARCHITECTURE),
-            Instruction(JUMP_IF_EQUAL, 1, 0, AUDIT_ARCH_X86_64),
-            Instruction(RETURN, 0, 0, KILL_PROCESS),
+            BpfInstruction(LOAD, 0, 0, ARCHITECTURE),
+            BpfInstruction(JUMP_IF_EQUAL, 1, 0, AUDIT_ARCH_X86_64),
+            BpfInstruction(RETURN, 0, 0, KILL_PROCESS),
         ])
     }
 
-    fn with<const N: usize>(mut self, instructions: [Instruction; N]) -> Filter {
+    fn with<const N: usize>(mut self, instructions: [BpfInstruction; N]) -> SeccompFilter {
         self.program[self.len..][..N].copy_from_slice(&instructions);
         self.len += N;
         self
     }
 
     /// Allows every call that returns to `address`.
-    pub(crate) fn allow_from(self, address: u64) -> Filter {
+    pub(crate) fn allow_from(self, address: u64) -> SeccompFilter {
         self.with([
-            Instruction(LOAD, 0, 0, INSTRUCTION_POINTER),
-            Instruction(JUMP_IF_EQUAL, 0, 3, address as u32),
-            Instruction(LOAD, 0, 0, INSTRUCTION_POINTER + 4),
-            Instruction(JUMP_IF_EQUAL, 0, 1, (address >> 32) as u32),
-            Instruction(RETURN, 0, 0, ALLOW),
+            BpfInstruction(LOAD, 0, 0, INSTRUCTION_POINTER),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 3, address as u32),
+            BpfInstruction(LOAD, 0, 0, INSTRUCTION_POINTER + 4),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 1, (address >> 32) as u32),
+            BpfInstruction(RETURN, 0, 0, ALLOW),
         ])
     }
 
     /// Allows the call `number` if its first argument has `flag` set.
-    pub(crate) fn allow_with_flag(self, number: u64, flag: u64) -> Filter {
+    pub(crate) fn allow_with_flag(self, number: u64, flag: u64) -> SeccompFilter {
         self.with([
-            Instruction(LOAD, 0, 0, NUMBER),
-            Instruction(JUMP_IF_EQUAL, 0, 3, number as u32),
-            Instruction(LOAD, 0, 0, FIRST_ARGUMENT),
-            Instruction(JUMP_IF_SET, 0, 1, flag as u32),
-            Instruction(RETURN, 0, 0, ALLOW),
+            BpfInstruction(LOAD, 0, 0, NUMBER),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 3, number as u32),
+            BpfInstruction(LOAD, 0, 0, FIRST_ARGUMENT),
+            BpfInstruction(JUMP_IF_SET, 0, 1, flag as u32),
+            BpfInstruction(RETURN, 0, 0, ALLOW),
         ])
     }
 
     /// Takes `action` for each of the calls `numbers`.
-    pub(crate) fn on(self, numbers: &[u64], action: u32) -> Filter {
-        let loaded = self.with([Instruction(LOAD, 0, 0, NUMBER)]);
+    pub(crate) fn on(self, numbers: &[u64], action: u32) -> SeccompFilter {
+        let loaded = self.with([BpfInstruction(LOAD, 0, 0, NUMBER)]);
         numbers.iter().fold(loaded, |filter, number| {
             filter.with([
-                Instruction(JUMP_IF_EQUAL, 0, 1, *number as u32),
-                Instruction(RETURN, 0, 0, action),
+                BpfInstruction(JUMP_IF_EQUAL, 0, 1, *number as u32),
+                BpfInstruction(RETURN, 0, 0, action),
             ])
         })
     }
@@ -97,7 +97,7 @@ impl Filter {
         const SET_MODE_FILTER: u64 = 1;
         // Older kernels otherwise turn on slow speculation mitigations for filtered processes.
         const FLAG_SPEC_ALLOW: u64 = 4;
-        let filter = self.with([Instruction(RETURN, 0, 0, default)]);
+        let filter = self.with([BpfInstruction(RETURN, 0, 0, default)]);
         // `struct sock_fprog`: a 16-bit length, padding, and a pointer.
         let program = [filter.len as u64, filter.program.as_ptr() as u64];
         // SAFETY: The kernel only reads `program` and the instructions, which outlive the call.

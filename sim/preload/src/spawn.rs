@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use crate::abi::CHANNEL_FD;
-use crate::seccomp::{ALLOW, Filter, fail_with};
+use crate::seccomp::{ALLOW, SeccompFilter, fail_with};
 use crate::syscall::{
     DUP2, EPERM, FCNTL, GETPPID, IO_URING_SETUP, PERSONALITY, PR_SET_PDEATHSIG, PRCTL, SETRLIMIT,
     SIGKILL, SOCKET, syscall,
@@ -66,6 +66,6 @@ fn confine(parent: i64) -> io::Result<()> {
     if orphaned {
         return Err(io::ErrorKind::Interrupted.into());
     }
-    let filter = Filter::new().on(&[SOCKET, IO_URING_SETUP], fail_with(EPERM));
+    let filter = SeccompFilter::new().on(&[SOCKET, IO_URING_SETUP], fail_with(EPERM));
     checked(filter.install(ALLOW)).map(drop)
 }

@@ -26,22 +26,34 @@ pub mod results {
     pub use crate::results::{
         BounceConfig as Bounce, CauseGroup as Alike, CauseSummary as SweptCause,
         ClientCounts as Clients, CommandCounts as Commands,
-        ConnectionStormConfig as ConnectionStorm, DetailTally as Detail,
-        EarlyUnblockConfig as EarlyUnblock, ErrorSurfacedConfig as ErrorSurfaced,
-        FigureContrast as FigureApart, FindingSignature as Same, FlaggedVsClean as Apart,
-        HeatTally as Heat, HopsSummary as SweptHops, LinearizabilityConfig as Linearizability,
-        LostMessageConfig as LostMessage, NoPrimaryConfig as NoPrimary, RankedSeed as Ranked,
-        SeedTrace as SeedMark, StaleReadConfig as StaleRead, StaleRedirectConfig as StaleRedirect,
-        StuckClientConfig as StuckClient, SweepIdentity as SweepOf,
+        ConnectionStormConfig as ConnectionStorm, EarlyUnblockConfig as EarlyUnblock,
+        ErrorSurfacedConfig as ErrorSurfaced, FindingSignature as Same,
+        FlaggedCleanContrast as FigureApart, FlaggedVsClean as Apart,
+        LinearizabilityConfig as Linearizability, LostMessageConfig as LostMessage,
+        NoPrimaryConfig as NoPrimary, RankedSeed as Ranked, RedirectHeatMapTally as Heat,
+        RedirectPatternSummary as SweptHops, SeedTraceHash as SeedMark,
+        StaleReadConfig as StaleRead, StaleRedirectConfig as StaleRedirect,
+        StuckClientConfig as StuckClient, SweepDetailTally as Detail, SweepIdentity as SweepOf,
         ThunderingHerdConfig as ThunderingHerd, TwoPrimariesConfig as TwoPrimaries,
         WriteCounts as Writes, describe_outcome as found_words,
+    };
+    pub use crate::results::{
+        BounceCounts as Bounces, CheckToggle as Toggle, ClientGroupReport as GroupReport,
+        ClientGroupTally as GroupTally, HeatMapRow as HeatRow, HistogramBucket as Bucket,
+        LatencyHistogram as Latencies, LatencyOutageReport as ServiceReport,
+        LatencyOutageTally as ServiceTally, LogHistogram as Buckets, ReadOrWrite as ServiceKind,
+        RedirectChainHop as ChainHop, RedirectChainLengths as ChainLengths, RedirectCounts as Hops,
+        RedirectEndpoints as Redirection, ResyncCounts as Resyncs,
+        SweepDetailReport as DetailReport, TimeBins as Bins, VerdictCounts as Verdicts,
     };
 }
 
 pub mod scenario {
+    pub use crate::scenario::{DisplayNames as Names, HostSelector as Selector};
     pub use crate::scenario::{
-        LIVE_FALLBACK as AS_DRIVEN, LiveObstacle as Drivability, SentinelTarget as WhichSentinel,
-        StepTiming as Occasion, live_obstacles as undrivable, reword_serde_error as phrase,
+        LIVE_FALLBACK as AS_DRIVEN, LiveRunObstacle as Drivability,
+        SentinelTarget as WhichSentinel, StepTiming as Occasion, live_obstacles as undrivable,
+        reword_serde_error as phrase,
     };
 }
 

@@ -46,8 +46,8 @@ mod transcript;
 #[doc(hidden)]
 pub use compat::root::*;
 pub use config::SessionConfig;
-pub use live::{Addresses, ListenAddress, LiveServer, Options, ServeOutcome};
-pub use report::{ClientReport, WireReport};
+pub use live::{ListenAddress, LiveServer, Options, ServeOutcome, ServerAddresses};
+pub use report::{ClientReport, WireTrafficReport};
 pub use resp::{Arg, RequestReader};
 pub use session::{Session, SessionFile};
-pub use step::{ClientAction, EndReason, SessionStep};
+pub use step::{ClientAction, SessionEndReason, SessionStep};

@@ -11,12 +11,13 @@ use serde::Serialize;
 
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
-use crate::reconstruct::Reconstruction;
-use crate::transcript::Transcript;
+use crate::reconstruct::ReconstructedCommands;
+use crate::transcript::SessionTranscript;
 
 /// The wire-level statistics of a session.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct WireReport {
+#[serde(rename = "WireReport")]
+pub struct WireTrafficReport {
     /// The clients, in the order of their first connections with a command.
     pub clients: Vec<ClientReport>,
     /// The number of requests for each command that was rejected as unknown.
@@ -53,12 +54,12 @@ pub struct ClientReport {
     pub longest_gap_ns: u64,
 }
 
-impl WireReport {
+impl WireTrafficReport {
     pub(crate) fn of(
         setting: &SessionConfig,
-        transcript: &Transcript,
-        reconstruction: &Reconstruction,
-    ) -> WireReport {
+        transcript: &SessionTranscript,
+        reconstruction: &ReconstructedCommands,
+    ) -> WireTrafficReport {
         let named = |guest: &ExternalClient| ClientReport {
             name: guest.name.clone(),
             ..ClientReport::default()
@@ -115,7 +116,7 @@ impl WireReport {
         }
         let checks = &setting.plan.checks;
         let is_on = checks.stale_read.enabled || checks.linearizability.enabled;
-        WireReport {
+        WireTrafficReport {
             clients,
             unknown_commands: transcript.unknown.clone(),
             keys_not_judged: if is_on {

@@ -51,14 +51,14 @@ pub enum ClientAction {
         on: u32,
     },
     /// The session ends.
-    End(EndReason),
+    End(SessionEndReason),
 }
 
 /// The reason that a session ends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[serde(rename = "End")]
-pub enum EndReason {
+pub enum SessionEndReason {
     /// The scenario is over.
     Over,
     /// The client program has exited.

@@ -4,37 +4,39 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use rebound_engine::Time;
-use rebound_sim::valkey::{CallId, CommandKind, Flags, MessageId, NodeId, Reply, WriteId};
+use rebound_sim::valkey::{
+    CommandKind, ExternalRequestId, Flags, MessageId, NodeId, Reply, WriteId,
+};
 
-use crate::commands::{ClientInfo, ConnectionMode, ContentStore, ServedCommand, ServerKind};
+use crate::commands::{ClientDataStore, ClientInfo, ConnectionMode, ServedCommand, ServerKind};
 use crate::resp::Arg;
-use crate::step::EndReason;
+use crate::step::SessionEndReason;
 
 /// One input to the bridge: a step or a network event. Its number is the same in every pass over
 /// the session.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct InputMoment {
+pub(crate) struct BridgeInputEvent {
     pub number: u64,
     pub at: Time,
 }
 
 /// The record of a session so far.
 #[derive(Debug, Default)]
-pub(crate) struct Transcript {
+pub(crate) struct SessionTranscript {
     pub connections: Vec<WireConnection>,
-    /// Indexed by [`CallId`].
-    pub exchanges: Vec<WireExchange>,
-    pub store: ContentStore,
+    /// Indexed by [`ExternalRequestId`].
+    pub exchanges: Vec<RequestReplyExchange>,
+    pub store: ClientDataStore,
     /// Subscription events at nodes, with their connections.
-    pub subscriptions: Vec<(InputMoment, u32, SubscriptionEvent)>,
+    pub subscriptions: Vec<(BridgeInputEvent, u32, SubscriptionEvent)>,
     /// The number of requests for each command that Rebound does not implement.
     pub unknown: BTreeMap<String, u64>,
-    pub latest: InputMoment,
-    pub end: Option<EndReason>,
+    pub latest: BridgeInputEvent,
+    pub end: Option<SessionEndReason>,
 }
 
-impl Transcript {
-    pub(crate) fn exchange(&self, call: CallId) -> &WireExchange {
+impl SessionTranscript {
+    pub(crate) fn exchange(&self, call: ExternalRequestId) -> &RequestReplyExchange {
         &self.exchanges[call.0 as usize]
     }
 
@@ -57,14 +59,14 @@ pub(crate) struct WireConnection {
     pub is_connected: bool,
     /// True if the connection closes after the reply to its last request.
     pub is_quitting: bool,
-    pub closed: Option<(InputMoment, ClosedBy)>,
+    pub closed: Option<(BridgeInputEvent, ConnectionCloseCause)>,
     /// Requests without a reply, in order.
-    pub unanswered: VecDeque<CallId>,
+    pub unanswered: VecDeque<ExternalRequestId>,
 }
 
 /// The cause of a connection's close.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ClosedBy {
+pub(crate) enum ConnectionCloseCause {
     Client,
     /// The server, or the network.
     Server,
@@ -74,7 +76,7 @@ pub(crate) enum ClosedBy {
 
 /// A request with its effects and its reply.
 #[derive(Debug)]
-pub(crate) struct WireExchange {
+pub(crate) struct RequestReplyExchange {
     pub connection: u32,
     /// Empty for a protocol error.
     pub args: Vec<Arg>,
@@ -84,18 +86,18 @@ pub(crate) struct WireExchange {
     pub is_other_data: bool,
     /// The IDs of its keys, in a cluster.
     pub keys: Vec<u32>,
-    pub sent: InputMoment,
+    pub sent: BridgeInputEvent,
     /// The IDs of its writes.
     pub writes: Range<u32>,
     /// For an executed `GET`, `SET`, `DEL` or `INCR` without options, the key and its latest write
     /// afterwards.
     pub subject: Option<(u32, Option<WriteId>)>,
-    pub answer: Option<(InputMoment, Reply)>,
+    pub answer: Option<(BridgeInputEvent, Reply)>,
     /// A summary of the reply.
     pub reply_summary: String,
 }
 
-impl WireExchange {
+impl RequestReplyExchange {
     /// Returns true for a data command. Only these count as the application's, not the library's.
     pub(crate) fn is_data_command(&self) -> bool {
         let data = Flags::READ.with(Flags::WRITE).with(Flags::MAY_REPLICATE);
@@ -125,7 +127,7 @@ impl WireExchange {
 #[derive(Copy, Clone, Debug)]
 pub(crate) enum SubscriptionEvent {
     /// The subscription to a channel was confirmed, in reply to this request.
-    Joined(u32, CallId),
+    Joined(u32, ExternalRequestId),
     /// The client unsubscribed from a channel, or closed the connection.
     Left(u32),
     /// The server closed a connection that was subscribed to this channel.

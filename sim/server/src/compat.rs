@@ -4,25 +4,37 @@ use rebound_engine::Time;
 
 use crate::sentinel::{ConnSlot, Hello, HelloId, HelloLog, InstanceId, SentinelEvent};
 use crate::valkey::{
-    Behaviour, BehaviourRule, Belief, CannotFailOver, Config, Defect, ElectionReset, ElementLog,
-    Elements, InfoFields, InfoFieldsId, InfoFieldsLog, MigrationFailure, NodeId, Remedy,
-    RemedyAxis, ReplId, Server, Topologies, TopologyId, TopologyRange, Value, VoteRefusal,
+    Behaviour, BehaviourRule, Belief, CannotFailOver, ClusterSlotsReplies, Config, ElectionReset,
+    InfoFields, InfoFieldsId, InfoFieldsLog, InjectedDefect, MgetValueTable, MigrationFailure,
+    NodeId, Remedy, RemedyTargetRule, ReplId, ReplyValuesRef, Server, TopologyId, TopologyRange,
+    Value, VoteRefusal,
 };
 
 pub mod valkey {
     pub use crate::valkey::{
         BaseVersion as Base, BehaviourRule as Rule, BroadcastPolicy as News, BusDirection as Way,
-        CallOutcome as Outcome, ClusterInfo as ClusterSurvey, ConfigSetting as Setting,
-        Dataset as Data, DropCause as Replaced, DroppedWrites as Dropped, ErrorWording as Wording,
+        ClusterInfo as ClusterSurvey, ConfigSetting as Setting, Dataset as Data,
+        DropCause as Replaced, DroppedWrites as Dropped, ErrorWording as Wording,
         HostClock as Clock, InfoFields as Particulars, InfoFieldsId as ParticularsId,
-        InfoFieldsLog as ParticularsLog, ManualFailoverEnd as ManualEnd, PeerAction as Relation,
-        RandomSource as Chance, RemedyAxis as Axis, ReplicaInfo as ReplicaSurvey,
+        InfoFieldsLog as ParticularsLog, ManualFailoverEnd as ManualEnd,
+        ModuleCallOutcome as Outcome, PeerAction as Relation, RandomSource as Chance,
+        RemedyTargetRule as Axis, ReplicaInfo as ReplicaSurvey,
         ReplicationInfo as ReplicationSurvey, ReplicationStatus as Belief, ServerEvent as Note,
         SlotClaim as Claim, StartMode as Start, WriteEffect as Writes,
+    };
+    pub use crate::valkey::{
+        ClusterBusPackets as Packets, ClusterSlotsReplies as Topologies,
+        CountedVoteRefusals as CountedRefusals, EmptyReplStreamRule as EmptyStream,
+        EventLoopTurn as Turn, ExternalRequestId as CallId, InjectedDefect as Defect,
+        LostElectionRule as LostElection, MgetValueTable as ElementLog, PrimaryLinkId as LinkNo,
+        RedirectDuringFailover as WhileInProgress, RedirectLoopGuard as ClientGuard,
+        ReplyValuesRef as Elements, RequestTag as Tag, StalePacketRule as StalePackets,
+        WriteResult as Execution,
     };
 }
 
 pub mod sentinel {
+    pub use crate::sentinel::IncomingConnSlot as PeerSlot;
     pub use crate::sentinel::{
         FailoverMode as Way, HelloLog as Hellos, InstanceId as Party, InstanceInfo as Watched,
         SentinelEvent as Note, SentinelInfo as Survey, SentinelQuery as Query,
@@ -66,7 +78,7 @@ impl ConnSlot {
     }
 }
 
-impl Defect {
+impl InjectedDefect {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `description`")]
     pub fn what(self) -> &'static str {
@@ -82,10 +94,10 @@ impl ElectionReset {
     }
 }
 
-impl ElementLog {
+impl MgetValueTable {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `store`")]
-    pub fn keep(&mut self, values: impl Iterator<Item = Value>) -> Elements {
+    pub fn keep(&mut self, values: impl Iterator<Item = Value>) -> ReplyValuesRef {
         self.store(values)
     }
 }
@@ -114,7 +126,7 @@ impl MigrationFailure {
     }
 }
 
-impl RemedyAxis {
+impl RemedyTargetRule {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `description`")]
     pub const fn words(self) -> &'static str {
@@ -152,7 +164,7 @@ impl Server {
     }
 }
 
-impl Topologies {
+impl ClusterSlotsReplies {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `intern`")]
     pub fn keep(&mut self, ranges: Vec<TopologyRange>) -> TopologyId {

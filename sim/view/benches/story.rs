@@ -5,7 +5,7 @@ use std::hint::black_box;
 use std::sync::Arc;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use rebound_sim::{Runner, scenario};
+use rebound_sim::{ScenarioRunner, scenario};
 use rebound_view::{RunState, Story, StoryFilter};
 
 const FAILOVER: &str = r#"{
@@ -19,7 +19,7 @@ const FAILOVER: &str = r#"{
 fn every_record(criterion: &mut Criterion) {
     let plan = scenario::parse(FAILOVER, "failover.json").unwrap_or_else(|error| panic!("{error}"));
     let (plan, mut records, all) = (Arc::new(plan), Vec::new(), StoryFilter::all());
-    Runner::new(plan.clone(), plan.behaviour).run(0, &mut records);
+    ScenarioRunner::new(plan.clone(), plan.behaviour).run(0, &mut records);
     let mut group = criterion.benchmark_group("story");
     group
         .throughput(Throughput::Elements(records.len() as u64))

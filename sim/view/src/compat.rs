@@ -4,22 +4,27 @@ use rebound_sim::trace::Record;
 
 use crate::run::{NodeView, RoleStatus, RunState};
 use crate::story::{Story, StoryFilter, StoryLine};
-use crate::timeline::{Divergence, Timeline};
+use crate::timeline::{RunDivergence, Timeline};
 
 pub mod root {
     pub use crate::{
         ChangedHost as Changed, ClientView as Client, CommandView as Command,
-        Divergence as Parting, EventColumns as Events, EventSummary as Told, MessageClass as Class,
-        NodeView as Node, RoleStatus as Said, RunState as Run, StateColumns as States,
+        EventColumns as Events, EventSummary as Told, MessageClass as Class, NodeView as Node,
+        RoleStatus as Said, RunDivergence as Parting, RunState as Run, StateColumns as States,
         StoryFilter as Filter, TimeWindow as Window, Timeline as Picture,
         TimelineBuilder as Painter, describe_choice as choice_in_words, render_line as line,
+    };
+    pub use crate::{
+        StateBandKind as BandKind, TimelineLane as Lane, TimelineLaneKind as LaneKind,
+        TimelineStateBand as Band, UndeliveredMessage as Undelivered,
     };
 }
 
 pub mod diagram {
+    pub use crate::diagram::FoldedDiagramRows as Fold;
     pub use crate::diagram::{
         ArrowOutcome as Fate, ArrowStyle as ArrowLook, DiagramBuilder as Recorder,
-        HostStatus as Life, NoteStyle as NoteLook, RowContent as What,
+        DiagramRowContent as What, HostStatus as Life, NoteStyle as NoteLook,
     };
 }
 
@@ -56,10 +61,10 @@ impl NodeView {
     }
 }
 
-impl Divergence {
+impl RunDivergence {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `find`")]
-    pub fn of(one: &Timeline, other: &Timeline) -> Option<Divergence> {
-        Divergence::find(one, other)
+    pub fn of(one: &Timeline, other: &Timeline) -> Option<RunDivergence> {
+        RunDivergence::find(one, other)
     }
 }

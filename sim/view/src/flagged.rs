@@ -2,10 +2,10 @@
 
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 
 /// Returns the first client that a finding of `report` names.
-pub fn first_flagged(names: Names<'_>, report: &RunReport) -> Option<ClientId> {
+pub fn first_flagged(names: DisplayNames<'_>, report: &RunReport) -> Option<ClientId> {
     report.findings.iter().find_map(|finding| {
         // A report read from JSON has client names but no IDs.
         let by_name = || names.client_named(finding.client.as_deref()?).ok();

@@ -25,8 +25,9 @@ pub use run::{
 };
 pub use story::{LineSink, Story, StoryFilter, StoryKind, StoryLine, StorySink, render_line};
 pub use timeline::{
-    Band, BandKind, Divergence, EventColumns, EventSummary, Lane, LaneKind, MessageClass,
-    StateColumns, TextTable, TimeWindow, Timeline, TimelineBuilder, Undelivered,
+    EventColumns, EventSummary, MessageClass, RunDivergence, StateBandKind, StateColumns,
+    TextTable, TimeWindow, Timeline, TimelineBuilder, TimelineLane, TimelineLaneKind,
+    TimelineStateBand, UndeliveredMessage,
 };
 
 #[doc(hidden)]

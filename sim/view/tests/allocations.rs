@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_sim::{Runner, scenario};
+use rebound_sim::{ScenarioRunner, scenario};
 use rebound_view::{RunState, Story, StoryFilter, StoryLine};
 
 #[test]
@@ -11,7 +11,7 @@ fn render_each_reuses_its_buffer() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/clean-failover.json");
     let plan = Arc::new(scenario::load(&file).unwrap());
     let mut records = Vec::new();
-    Runner::new(plan.clone(), plan.behaviour).run(0, &mut records);
+    ScenarioRunner::new(plan.clone(), plan.behaviour).run(0, &mut records);
     let (mut run, mut story) = (RunState::new(&plan, plan.behaviour), Story::default());
     let (all, mut allocations) = (StoryFilter::all(), 0);
     for record in &records {

@@ -12,13 +12,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, load};
-use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
+use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::Behaviour;
-use rebound_view::diagram::{Diagram, DiagramBuilder, RowContent};
+use rebound_view::diagram::{Diagram, DiagramBuilder, DiagramRowContent};
 use rebound_view::{ChangedHost, RunState, Story, StoryFilter, render_line};
 use serde_json::Value;
 
@@ -162,7 +162,7 @@ impl Sink for SentenceCollector {
         }
     }
 
-    fn sent(&mut self, sending: &Sending) {
+    fn sent(&mut self, sending: &OutgoingMessage) {
         self.recorder.sent(sending);
     }
 }
@@ -191,9 +191,11 @@ fn diagram(diagram: Diagram, into: &mut BTreeSet<String>) {
     }
     for row in diagram.rows {
         match row.what {
-            RowContent::Arrow(_) | RowContent::Departs(_) | RowContent::Arrives(_) => {}
-            RowContent::Note(note) => into.extend([note.label, note.detail]),
-            RowContent::Fold(fold) => {
+            DiagramRowContent::Arrow(_)
+            | DiagramRowContent::Departs(_)
+            | DiagramRowContent::Arrives(_) => {}
+            DiagramRowContent::Note(note) => into.extend([note.label, note.detail]),
+            DiagramRowContent::Fold(fold) => {
                 into.insert(fold.label);
             }
         }
@@ -203,7 +205,7 @@ fn diagram(diagram: Diagram, into: &mut BTreeSet<String>) {
 /// Returns one line for each flawed sentence of a run.
 fn flaws(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Vec<String> {
     let mut said = SentenceCollector::new(plan, behaviour);
-    let report = Runner::new(plan.clone(), behaviour).run(SEED, &mut said);
+    let report = ScenarioRunner::new(plan.clone(), behaviour).run(SEED, &mut said);
     let sentences = said.finish(&report, plan.clients());
     assert!(sentences.len() > 20, "only {} sentences", sentences.len());
     let flawed = sentences.iter().filter_map(|sentence| {

@@ -1,10 +1,10 @@
 //! The rules in which server versions differ, with their JSON names and their display names.
 
 use rebound_sim::valkey::{
-    Behaviour, BlockedClients, BroadcastPolicy, ClientGuard, CountedRefusals, Demotion,
-    DualChannelReply, ElectionDelay, EmptyStream, FailoverTarget, FailureReports, Gate,
-    GossipChoice, LostElection, PostponedUnblock, Promotion, RedirectEpoch, RedirectInMulti,
-    SnapshotReader, StalePackets, WhileInProgress,
+    Behaviour, BlockedClients, BroadcastPolicy, CountedVoteRefusals, Demotion, DualChannelReply,
+    ElectionDelay, EmptyReplStreamRule, FailoverTarget, FailureReports, Gate, GossipChoice,
+    LostElectionRule, PostponedUnblock, Promotion, RedirectDuringFailover, RedirectEpoch,
+    RedirectInMulti, RedirectLoopGuard, SnapshotReader, StalePacketRule,
 };
 
 /// One row of `rebound behaviours`.
@@ -196,15 +196,15 @@ pub(super) const CLUSTER: &[VersionRule] = &[
     rule("refusals count", "NACKs counted", |b| {
         match (b.cluster.refusal_is_told, b.cluster.counted_refusals) {
             (false, _) => "no",
-            (true, CountedRefusals::All) => "all",
-            (true, CountedRefusals::Curable) => "curable",
+            (true, CountedVoteRefusals::All) => "all",
+            (true, CountedVoteRefusals::Curable) => "curable",
         }
     }),
     rule("votes in reach", "lost election detected", |b| {
         match (b.cluster.refusal_is_told, b.cluster.lost_election) {
             (false, _) => "no matter",
-            (true, LostElection::ByNumbers) => "by numbers",
-            (true, LostElection::ByVoter) => "by voter",
+            (true, LostElectionRule::ByNumbers) => "by numbers",
+            (true, LostElectionRule::ByVoter) => "by voter",
         }
     }),
     rule("late votes count", "late votes count", |b| {
@@ -270,9 +270,9 @@ pub(super) const CLUSTER: &[VersionRule] = &[
     }),
     rule("stale packets", "stale packets", |b| {
         match b.cluster.stale_packets {
-            StalePackets::Believed => "half read",
-            StalePackets::DroppedByPrimary => "dropped",
-            StalePackets::DroppedByEither => "dropped (2)",
+            StalePacketRule::Believed => "half read",
+            StalePacketRule::DroppedByPrimary => "dropped",
+            StalePacketRule::DroppedByEither => "dropped (2)",
         }
     }),
     rule("keyless redirect", "keyless redirect", |b| {
@@ -314,9 +314,9 @@ pub(super) fn while_in_progress(behaviour: &Behaviour) -> &'static str {
         return "-";
     }
     match behaviour.while_in_progress {
-        WhileInProgress::Redirect => "redirect",
-        WhileInProgress::FallThrough => "go on",
-        WhileInProgress::Postpone => "postpone",
+        RedirectDuringFailover::Redirect => "redirect",
+        RedirectDuringFailover::FallThrough => "go on",
+        RedirectDuringFailover::Postpone => "postpone",
     }
 }
 
@@ -364,7 +364,7 @@ pub(super) fn redirect_epoch(behaviour: &Behaviour) -> bool {
 }
 
 pub(super) fn client_guard(behaviour: &Behaviour) -> bool {
-    behaviour.client_guard == ClientGuard::Everywhere
+    behaviour.client_guard == RedirectLoopGuard::Everywhere
 }
 
 pub(super) fn postponed_unblock(behaviour: &Behaviour) -> &'static str {
@@ -393,8 +393,8 @@ pub(super) fn snapshot_load(behaviour: &Behaviour) -> &'static str {
 
 pub(super) fn empty_stream(behaviour: &Behaviour) -> &'static str {
     match behaviour.empty_stream {
-        EmptyStream::Silent => "by the cron",
-        EmptyStream::Ping => "at once",
+        EmptyReplStreamRule::Silent => "by the cron",
+        EmptyReplStreamRule::Ping => "at once",
     }
 }
 

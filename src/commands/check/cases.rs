@@ -3,18 +3,20 @@
 use std::sync::Arc;
 
 use rebound_batch::Error;
-use rebound_batch::check::{CheckError, CheckTask, TaskResult, TaskSubject};
+use rebound_batch::check::{CheckError, CheckTask, CheckTaskResult, CheckTaskSubject};
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
 
-use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
+use crate::render::ci::{
+    CiCase, CiCaseStatus, CiCaseSubject, CiReport, Reproducer, SourceLocation,
+};
 
 /// Adds the cases of a check that failed with `error`: invalid files, items that could not run, and
 /// the items that did.
 pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
     let mistakes = error.mistakes.iter().map(|mistake| {
         let index = SourceLocation::from(&mistake.location);
-        CiCase::broken(CaseSubject::File, index, mistake.message.clone())
+        CiCase::broken(CiCaseSubject::File, index, mistake.message.clone())
     });
     ci_report.cases.extend(mistakes);
     let items = error.items.iter().map(|(item, judged)| match judged {
@@ -25,28 +27,28 @@ pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
 }
 
 /// Adds a case for each item.
-pub fn add(ci_report: &mut CiReport, items: &[(CheckTask, TaskResult)]) {
+pub fn add(ci_report: &mut CiReport, items: &[(CheckTask, CheckTaskResult)]) {
     let cases = items.iter().map(|(item, judged)| case(item, judged));
     ci_report.cases.extend(cases);
 }
 
 fn broken(item: &CheckTask, error: &Error) -> CiCase {
     CiCase {
-        status: CaseStatus::Broken,
+        status: CiCaseStatus::Broken,
         found: error.to_string(),
         ..pending(item)
     }
 }
 
-fn case(item: &CheckTask, judged: &TaskResult) -> CiCase {
+fn case(item: &CheckTask, judged: &CheckTaskResult) -> CiCase {
     let found = &judged.item;
     let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
     CiCase {
         status: match found.outcome {
-            CheckOutcome::Passed => CaseStatus::Passed,
-            CheckOutcome::Drifted => CaseStatus::Drifted,
-            CheckOutcome::Failed => CaseStatus::Failed,
-            CheckOutcome::NotJudged => CaseStatus::NotJudged,
+            CheckOutcome::Passed => CiCaseStatus::Passed,
+            CheckOutcome::Drifted => CiCaseStatus::Drifted,
+            CheckOutcome::Failed => CiCaseStatus::Failed,
+            CheckOutcome::NotJudged => CiCaseStatus::NotJudged,
         },
         expected: found.expected.clone(),
         found: found.found.clone(),
@@ -63,11 +65,11 @@ fn case(item: &CheckTask, judged: &TaskResult) -> CiCase {
 /// Returns the checks that must have no finding, with the explicitly named ones first.
 fn forbidden_checks(item: &CheckTask) -> Vec<CheckId> {
     let expectation = match &item.what {
-        TaskSubject::Seed(_, regression) => {
+        CheckTaskSubject::Seed(_, regression) => {
             let is_new = |check: &CheckId| !regression.findings.contains(check);
             return CheckId::ALL.into_iter().filter(is_new).collect();
         }
-        TaskSubject::Expectation(index, _) => &item.plan.expect[*index],
+        CheckTaskSubject::Expectation(index, _) => &item.plan.expect[*index],
     };
     let mut checks = expectation.never.clone();
     checks.extend(expectation.max_chain.map(|_| CheckId::Bounce));
@@ -81,9 +83,11 @@ fn forbidden_checks(item: &CheckTask) -> Vec<CheckId> {
 /// Returns the item's case without a result.
 fn pending(item: &CheckTask) -> CiCase {
     let (subject, seeds) = match item.what {
-        TaskSubject::Seed(seed, _) => (CaseSubject::Regression(seed), format!("seed {seed}")),
-        TaskSubject::Expectation(_, seeds) => {
-            (CaseSubject::Expectation, format!("seeds 0..{seeds}"))
+        CheckTaskSubject::Seed(seed, _) => {
+            (CiCaseSubject::Regression(seed), format!("seed {seed}"))
+        }
+        CheckTaskSubject::Expectation(_, seeds) => {
+            (CiCaseSubject::Expectation, format!("seeds 0..{seeds}"))
         }
     };
     CiCase {

@@ -15,7 +15,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::ci::CiReport;
-use crate::render::report::{Document, page};
+use crate::render::report::{ReportDocument, page};
 use crate::render::text::format::check_totals;
 
 /// Arguments of `rebound check`.
@@ -83,7 +83,7 @@ fn check_and_print(
     cases::add(ci_report, &checks.items);
     let report = checks.report;
     ci_report.heading = check_totals(&report.totals);
-    let document = Document::Check(Box::new(report.clone()));
+    let document = ReportDocument::Check(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(&report, |out| text::text(out, &report, arguments.passed))?;
     if report.items.is_empty() {

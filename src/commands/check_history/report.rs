@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rebound_history::{History, Judgement, ParseOptions, Violation};
+use rebound_history::{History, LinearizabilityResult, LinearizabilityViolation, ParseOptions};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -130,13 +130,17 @@ impl HistoryReport {
     ) -> HistoryReport {
         let (verdict, misfits, why) = match history.judge() {
             // Such a history is trivially linearizable, which says nothing about the system.
-            Judgement::Linearizable if history.counts.ok == 0 => {
+            LinearizabilityResult::Linearizable if history.counts.ok == 0 => {
                 let why = "no operation is known to have taken effect".to_owned();
                 (HistoryVerdict::Undecided, Vec::new(), Some(why))
             }
-            Judgement::Linearizable => (HistoryVerdict::Linearizable, Vec::new(), None),
-            Judgement::NotLinearizable(misfits) => (HistoryVerdict::NotLinearizable, misfits, None),
-            Judgement::Undecided(why) => (HistoryVerdict::Undecided, Vec::new(), Some(why)),
+            LinearizabilityResult::Linearizable => (HistoryVerdict::Linearizable, Vec::new(), None),
+            LinearizabilityResult::NotLinearizable(misfits) => {
+                (HistoryVerdict::NotLinearizable, misfits, None)
+            }
+            LinearizabilityResult::Undecided(why) => {
+                (HistoryVerdict::Undecided, Vec::new(), Some(why))
+            }
         };
         let counts = history.counts;
         HistoryReport {
@@ -162,8 +166,8 @@ impl HistoryReport {
     }
 }
 
-impl From<Violation> for ViolationReport {
-    fn from(violation: Violation) -> ViolationReport {
+impl From<LinearizabilityViolation> for ViolationReport {
+    fn from(violation: LinearizabilityViolation) -> ViolationReport {
         let operation = violation.operation;
         ViolationReport {
             keys: violation.keys,

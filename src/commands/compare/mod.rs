@@ -24,7 +24,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::text::comparison::rows;
-use crate::render::text::summary::warnings::{self, Versions};
+use crate::render::text::summary::warnings::{self, SimulatedVersions};
 
 /// The release candidate with the redirect loop of Valkey issue 821, and the fixes proposed for it.
 pub const DEFAULT_BEHAVIOURS: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
@@ -110,7 +110,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             return Ok(Exit::Inconclusive);
         }
     };
-    let versions = Versions {
+    let versions = SimulatedVersions {
         simulated: &options.behaviours,
         requested: &arguments.behaviours,
     };
@@ -125,7 +125,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-fn warnings_of(plan: &Plan, versions: Versions<'_>, scenario: &ScenarioComparison) -> Vec<String> {
+fn warnings_of(
+    plan: &Plan,
+    versions: SimulatedVersions<'_>,
+    scenario: &ScenarioComparison,
+) -> Vec<String> {
     let mut all = warnings::of_scenario(plan, versions);
     for column in &scenario.behaviours {
         let writes = WriteCounts {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::{LiveObstacle, live_obstacles};
+use rebound_sim::scenario::{LiveRunObstacle, live_obstacles};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -41,8 +41,8 @@ pub struct UnsupportedPart {
     pub why: String,
 }
 
-impl From<LiveObstacle> for UnsupportedPart {
-    fn from(LiveObstacle { place, why }: LiveObstacle) -> UnsupportedPart {
+impl From<LiveRunObstacle> for UnsupportedPart {
+    fn from(LiveRunObstacle { place, why }: LiveRunObstacle) -> UnsupportedPart {
         UnsupportedPart { place, why }
     }
 }

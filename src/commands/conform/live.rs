@@ -8,23 +8,23 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
-use rebound_batch::pool::{Collector, JobOutcome, Pool, ResultOrder};
+use rebound_batch::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder};
 use rebound_conform::live::{ServerBinary, plan_for_seed, verdict};
-use rebound_conform::recording::RecordedLine;
-use rebound_conform::{Envelope, check_live_support};
+use rebound_conform::recording::RecordingFileLine;
+use rebound_conform::{ModelRunEnvelope, check_live_support};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{LiveObstacle, Plan, live_obstacles, shell_path};
+use rebound_sim::scenario::{LiveRunObstacle, Plan, live_obstacles, shell_path};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use super::Arguments;
 use super::list::UnsupportedPart;
-use super::random::{self, RandomTrial};
+use super::random::{self, RandomScenarioTrial};
 use super::repeated::{RepeatCollector, RepeatedRuns};
 use super::report::ConformRun;
 use super::scenarios::load_live;
-use super::trial::{LiveTrial, PunctualRun};
+use super::trial::{LagFreeLiveRun, LiveScenarioTrial};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::panic::catch;
@@ -36,16 +36,16 @@ struct LiveJob<'a> {
     plan: &'a Arc<Plan>,
     /// `plan`, with its random faults fixed to those of the seed.
     driven: Arc<Plan>,
-    left_out: Vec<LiveObstacle>,
+    left_out: Vec<LiveRunObstacle>,
     n: u32,
 }
 
 /// The model's runs for each scenario path and behaviour. The first job that needs them computes
 /// them.
-type Envelopes = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<Envelope>>>>;
+type Envelopes = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<ModelRunEnvelope>>>>;
 
 /// The results of all jobs.
-pub struct Comparisons {
+pub struct LiveComparisons {
     pub runs: Vec<ConformRun>,
     /// With `--repeat`, one entry for each scenario and server.
     pub together: Vec<RepeatedRuns>,
@@ -61,7 +61,7 @@ pub fn run(
     arguments: &Arguments,
     forced: Option<&'static Behaviour>,
     out: &Output,
-) -> Result<Comparisons, Failure> {
+) -> Result<LiveComparisons, Failure> {
     let plans = match arguments.random {
         Some(_) => Vec::new(),
         None => load_live(&arguments.scenarios, &arguments.folder)?,
@@ -87,19 +87,19 @@ pub fn run(
         }
         // Seeds are the outer loop, so that the lowest seeds finish first on all servers.
         let items = seeds.0.clone().flat_map(|seed| {
-            binaries.iter().map(move |binary| RandomTrial {
+            binaries.iter().map(move |binary| RandomScenarioTrial {
                 binary,
                 seed,
                 timeout,
                 tries: arguments.tries,
             })
         });
-        let items: Vec<RandomTrial<'_>> = items.collect();
+        let items: Vec<RandomScenarioTrial<'_>> = items.collect();
         let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
             let name = || format!("while running {}", random::name(item.seed));
             catch(name, || item.run(arguments.out.as_deref()))?
         });
-        return Ok(Comparisons {
+        return Ok(LiveComparisons {
             runs,
             together: Vec::new(),
             failure,
@@ -125,7 +125,7 @@ pub fn run(
         catch(name, || item.work(arguments, timeout, &envelopes, &repeats))?
     });
     let pairs = items.iter().filter(|item| item.n == 1);
-    Ok(Comparisons {
+    Ok(LiveComparisons {
         runs,
         together: pairs
             .filter_map(|item| repeats.take(item.binary, item.plan))
@@ -165,7 +165,7 @@ struct RunCollector<'a> {
     bar: &'a ProgressBar,
 }
 
-impl Collector<ConformRun> for RunCollector<'_> {
+impl JobResultCollector<ConformRun> for RunCollector<'_> {
     fn done(&mut self, index: usize, run: ConformRun) {
         self.runs.push((index, run));
         self.bar.inc(1);
@@ -211,14 +211,14 @@ impl LiveJob<'_> {
         envelopes: &Envelopes,
         repeats: &RepeatCollector,
     ) -> Result<ConformRun, Failure> {
-        let trial = LiveTrial {
+        let trial = LiveScenarioTrial {
             binary: self.binary,
             plan: &self.driven,
             // With one seed for all repeats, live runs would vary less than the model's.
             seed: arguments.seed.unwrap_or(u64::from(self.n) - 1),
             timeout,
         };
-        let PunctualRun { run, thrown_away } = trial.drive(self.n)?;
+        let LagFreeLiveRun { run, thrown_away } = trial.drive(self.n)?;
         repeats.add(self.binary, &self.driven, run.measured(&self.driven));
         let behaviour = self.binary.behaviour;
         let key = (self.plan.path.clone(), behaviour.name);
@@ -229,7 +229,8 @@ impl LiveJob<'_> {
         let agreement = trial.compare(&run, self.n, &mut lock(&envelope));
         let findings = match arguments.seed {
             Some(seed) => {
-                let model = Runner::new(self.plan.clone(), behaviour).run(seed, &mut NoTrace);
+                let model =
+                    ScenarioRunner::new(self.plan.clone(), behaviour).run(seed, &mut NoTrace);
                 verdict::judge_findings(&model, &run.judged)
             }
             None => Vec::new(),
@@ -268,7 +269,7 @@ impl LiveJob<'_> {
 fn save_recording(
     folder: &Path,
     item: &LiveJob<'_>,
-    lines: &[RecordedLine],
+    lines: &[RecordingFileLine],
 ) -> Result<String, Failure> {
     let name = format!("{}-{}-{}.jsonl", item.binary.label, item.plan.name, item.n);
     let path: PathBuf = folder.join(name);

@@ -19,7 +19,7 @@ use clap::Args;
 use rebound_batch::Seeds;
 use rebound_conform::live::end_servers_on_signals;
 
-use live::Comparisons;
+use live::LiveComparisons;
 
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
@@ -88,7 +88,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         })?;
         live::run(arguments, forced, out)?
     } else {
-        Comparisons {
+        LiveComparisons {
             runs: recorded::run(&arguments.recording, forced)?,
             together: Vec::new(),
             failure: None,

@@ -9,15 +9,15 @@ use std::time::Duration;
 use rebound_batch::Seeds;
 use rebound_batch::files;
 use rebound_conform::live::{LiveError, LiveRun, ServerBinary, verdict};
-use rebound_conform::{Agreement, Envelope};
+use rebound_conform::{ModelAgreement, ModelRunEnvelope};
 use rebound_sim::scenario::{Plan, parse};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::report::ConformRun;
-use super::stories::Stories;
-use super::trial::LiveTrial;
+use super::stories::LiveAndModelEvents;
+use super::trial::LiveScenarioTrial;
 use crate::exit::Failure;
 
 /// The number of consecutive runs that must show a difference. A race that real servers
@@ -42,13 +42,13 @@ pub struct MinimalScenario {
     /// The scenario, as in a scenario file.
     pub scenario: Value,
     /// The events on real servers and in the model.
-    pub stories: Stories,
+    pub stories: LiveAndModelEvents,
     /// The path of the saved scenario. A `.txt` file next to it has the differences and the events.
     pub file: Option<String>,
 }
 
 /// A random scenario on one server.
-pub struct RandomTrial<'a> {
+pub struct RandomScenarioTrial<'a> {
     pub binary: &'a ServerBinary,
     pub seed: u64,
     pub timeout: Duration,
@@ -58,7 +58,7 @@ pub struct RandomTrial<'a> {
 
 /// One live run and its comparison.
 struct LiveAttempt {
-    agreement: Agreement,
+    agreement: ModelAgreement,
     /// `None` if the run did not finish.
     run: Option<LiveRun>,
     thrown_away: u32,
@@ -94,7 +94,7 @@ fn plan(scenario: &Value, seed: u64) -> Result<Arc<Plan>, Failure> {
         .map_err(|error| Failure::usage(error.to_string()))
 }
 
-impl RandomTrial<'_> {
+impl RandomScenarioTrial<'_> {
     /// Runs the seed's scenario. A persistent difference is minimised and saved in `folder`.
     ///
     /// # Errors
@@ -130,7 +130,7 @@ impl RandomTrial<'_> {
             Ok::<_, Failure>(differs)
         })?;
         let mut smallest = MinimalScenario {
-            stories: Stories::collect(
+            stories: LiveAndModelEvents::collect(
                 &plan(&scenario, self.seed)?,
                 self.binary.behaviour,
                 best.last.run.as_ref(),
@@ -159,7 +159,7 @@ impl RandomTrial<'_> {
         plan: &Arc<Plan>,
         wanted: Option<&BTreeSet<String>>,
     ) -> Result<LiveAttempts, LiveError> {
-        let trial = LiveTrial {
+        let trial = LiveScenarioTrial {
             binary: self.binary,
             plan,
             seed: 0,
@@ -191,9 +191,9 @@ impl RandomTrial<'_> {
 
 /// Runs the trial once. A run that starts but does not finish counts as a difference, not an error.
 fn attempt(
-    trial: &LiveTrial<'_>,
+    trial: &LiveScenarioTrial<'_>,
     n: u32,
-    envelope: &mut Envelope,
+    envelope: &mut ModelRunEnvelope,
 ) -> Result<LiveAttempt, LiveError> {
     match trial.drive(n) {
         Ok(driven) => Ok(LiveAttempt {
@@ -223,8 +223,8 @@ impl MinimalScenario {
     fn save(
         &mut self,
         folder: &Path,
-        trial: &RandomTrial<'_>,
-        agreement: &Agreement,
+        trial: &RandomScenarioTrial<'_>,
+        agreement: &ModelAgreement,
     ) -> Result<(), Failure> {
         let name = format!("random-{}-{}", trial.seed, trial.binary.label);
         let path = folder.join(format!("{name}.json"));
@@ -237,7 +237,7 @@ impl MinimalScenario {
 }
 
 /// Returns the names of the observations that differ.
-fn differing(agreement: &Agreement) -> BTreeSet<String> {
+fn differing(agreement: &ModelAgreement) -> BTreeSet<String> {
     let observations = agreement.observations.iter();
     let differing = observations.filter(|observation| observation.differs());
     differing.map(|o| o.what.clone()).collect()

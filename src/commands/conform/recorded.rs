@@ -6,9 +6,9 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use flate2::read::MultiGzDecoder;
-use rebound_conform::recording::{LineEvent, RecordedLine};
+use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
 use rebound_conform::{
-    Agreement, Observation, ObservationOutcome, cluster, compare_recording, parse,
+    AspectOutcome, ComparedAspect, ModelAgreement, cluster, compare_recording, parse,
 };
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::Behaviour;
@@ -70,18 +70,23 @@ pub fn run(
 #[derive(Default)]
 struct RecordingSeries {
     of: Option<(String, String, &'static Behaviour)>,
-    recordings: Vec<Vec<RecordedLine>>,
+    recordings: Vec<Vec<RecordingFileLine>>,
 }
 
 impl RecordingSeries {
-    fn accepts(&self, agreement: &Agreement) -> bool {
+    fn accepts(&self, agreement: &ModelAgreement) -> bool {
         let same = |(label, variant, _): &(String, String, _)| {
             *label == agreement.label && *variant == agreement.variant
         };
         self.of.as_ref().is_none_or(same)
     }
 
-    fn add(&mut self, of: &Agreement, lines: Vec<RecordedLine>, behaviour: &'static Behaviour) {
+    fn add(
+        &mut self,
+        of: &ModelAgreement,
+        lines: Vec<RecordingFileLine>,
+        behaviour: &'static Behaviour,
+    ) {
         self.of = Some((of.label.clone(), of.variant.clone(), behaviour));
         self.recordings.push(lines);
     }
@@ -102,14 +107,14 @@ impl RecordingSeries {
 /// Returns the entry for a file that cannot be compared.
 fn unreadable(file: &Path, why: String) -> ConformRun {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let row = Observation {
+    let row = ComparedAspect {
         what: "the file".to_owned(),
         compared: 0,
-        outcome: ObservationOutcome::NotCompared { why },
+        outcome: AspectOutcome::NotCompared { why },
     };
     ConformRun::new(
         file,
-        Agreement {
+        ModelAgreement {
             label: name.into_owned(),
             version: "not read".to_owned(),
             behaviour: "nothing",
@@ -149,7 +154,7 @@ fn collect_files(path: &Path, named: bool, files: &mut Vec<RecordingFile>) -> Re
 fn compare(
     file: &Path,
     forced: Option<&'static Behaviour>,
-) -> Result<(ConformRun, Vec<RecordedLine>, &'static Behaviour), String> {
+) -> Result<(ConformRun, Vec<RecordingFileLine>, &'static Behaviour), String> {
     let shown = file.display();
     let text = read_text(file).map_err(|error| format!("cannot read {shown}: {error}"))?;
     let lines = parse(&text).map_err(|error| format!("{shown}: {error}"))?;
@@ -179,9 +184,9 @@ fn read_text(file: &Path) -> std::io::Result<String> {
 }
 
 /// Returns the behaviour for the recording's label, or else for its server's version line.
-fn recorded_behaviour(lines: &[RecordedLine]) -> Result<&'static Behaviour, String> {
+fn recorded_behaviour(lines: &[RecordingFileLine]) -> Result<&'static Behaviour, String> {
     let meta = lines.first().map(|line| &line.event);
-    let Some(LineEvent::Meta { label, version, .. }) = meta else {
+    let Some(RecordedEvent::Meta { label, version, .. }) = meta else {
         return Err("does not start with a \"meta\" line; expected a recording".to_owned());
     };
     let known = Behaviour::of_server(label).or_else(|| Behaviour::of_server(version));

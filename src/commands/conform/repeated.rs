@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use rebound_conform::distributions::{RunMeasurements, compare, not_compared};
 use rebound_conform::live::ServerBinary;
 use rebound_conform::recording::DRIVEN;
-use rebound_conform::{Observation, ObservationOutcome, format_observations};
+use rebound_conform::{AspectOutcome, ComparedAspect, format_observations};
 use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -30,7 +30,7 @@ pub struct RepeatedRuns {
     /// The number of live runs.
     runs: u32,
     /// The result for each distribution.
-    observations: Vec<Observation>,
+    observations: Vec<ComparedAspect>,
 }
 
 /// The overall result of [`RepeatedRuns`].
@@ -44,8 +44,8 @@ pub enum RepeatVerdict {
 impl RepeatedRuns {
     pub fn verdict(&self) -> RepeatVerdict {
         let mut all = self.observations.iter();
-        let agrees = all.any(|one| one.outcome == ObservationOutcome::Agrees);
-        if self.observations.iter().any(Observation::differs) {
+        let agrees = all.any(|one| one.outcome == AspectOutcome::Agrees);
+        if self.observations.iter().any(ComparedAspect::differs) {
             RepeatVerdict::Differs
         } else if agrees {
             RepeatVerdict::Agrees

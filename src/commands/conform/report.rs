@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rebound_conform::Agreement;
+use rebound_conform::ModelAgreement;
 use rebound_conform::live::verdict::{FindingVerdict, LiveVerdict};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -38,7 +38,7 @@ pub struct ConformRun {
     pub source: String,
     /// The comparison: with many seeds of the model for a live run, and operation by operation for
     /// a recording.
-    pub agreement: Agreement,
+    pub agreement: ModelAgreement,
     /// The checks that cannot be judged from outside a server.
     pub not_judged: Vec<UnsupportedPart>,
     /// With `--seed`, the parts of the simulated run that live servers do not support.
@@ -56,7 +56,7 @@ pub struct ConformRun {
 
 impl ConformRun {
     /// Creates a run that has only an agreement. `source` is the server binary or the recording.
-    pub fn new(source: &Path, agreement: Agreement) -> ConformRun {
+    pub fn new(source: &Path, agreement: ModelAgreement) -> ConformRun {
         ConformRun {
             source: source.display().to_string(),
             agreement,

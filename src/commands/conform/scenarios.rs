@@ -8,7 +8,7 @@ use rebound_sim::scenario::Plan;
 
 use crate::arguments::{SCENARIO_DIRECTORY, load};
 use crate::exit::Failure;
-use crate::library::BuiltIn;
+use crate::library::BuiltInScenario;
 
 /// Loads the `named` scenarios, or else all in `folder`. The built-in library replaces the default
 /// folder if that does not exist.
@@ -16,7 +16,10 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
     let files = if !named.is_empty() {
         named.to_vec()
     } else if folder == Path::new(SCENARIO_DIRECTORY) && !folder.exists() {
-        BuiltIn::names().into_iter().map(PathBuf::from).collect()
+        BuiltInScenario::names()
+            .into_iter()
+            .map(PathBuf::from)
+            .collect()
     } else {
         scenario_files(folder)?
     };

@@ -8,7 +8,7 @@ use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::Sink;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use rebound_view::{StoryFilter, StoryLine, StorySink};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -17,7 +17,8 @@ use crate::render::text::format::instant;
 
 /// The events of one scenario on real servers and in the model.
 #[derive(Serialize, JsonSchema)]
-pub struct Stories {
+#[serde(rename = "Stories")]
+pub struct LiveAndModelEvents {
     /// The events observed on the real servers.
     real: Vec<StoryLine>,
     /// The model's run with seed 0.
@@ -27,13 +28,13 @@ pub struct Stories {
 /// The number of clients whose commands are included.
 const CLIENTS: u32 = 3;
 
-impl Stories {
+impl LiveAndModelEvents {
     /// Collects the events of `live`, if there is a live run, and of the model under `behaviour`.
     pub fn collect(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         live: Option<&LiveRun>,
-    ) -> Stories {
+    ) -> LiveAndModelEvents {
         let clients = (0..plan.clients().min(CLIENTS)).map(ClientId);
         let mut filter = StoryFilter::story(clients.collect());
         let mut real = StorySink::new(plan, behaviour, filter.clone(), Vec::new());
@@ -45,12 +46,12 @@ impl Stories {
         let later = Arc::new(later);
         filter.from = begins;
         let mut model = StorySink::new(&later, behaviour, filter, Vec::new());
-        Runner::new(later, behaviour).run(0, &mut model);
+        ScenarioRunner::new(later, behaviour).run(0, &mut model);
         let mut model = model.finish();
         for line in &mut model {
             line.at_ns -= begins.0;
         }
-        Stories {
+        LiveAndModelEvents {
             real: real.finish(),
             model,
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rebound_conform::cluster::live_history;
 use rebound_conform::live::{LiveError, LiveRun, ServerBinary, drive, verdict};
 use rebound_conform::recording::DRIVEN;
-use rebound_conform::{Agreement, Envelope, Observation};
+use rebound_conform::{ComparedAspect, ModelAgreement, ModelRunEnvelope};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::SentinelRelease;
 
@@ -18,7 +18,7 @@ const MAX_DISCARDED: u32 = 5;
 
 /// A scenario and the server binary to run it on.
 #[derive(Clone, Copy)]
-pub struct LiveTrial<'a> {
+pub struct LiveScenarioTrial<'a> {
     pub binary: &'a ServerBinary,
     pub plan: &'a Arc<Plan>,
     /// The seed for the clients' random choices.
@@ -28,36 +28,41 @@ pub struct LiveTrial<'a> {
 }
 
 /// A live run, and the number of attempts discarded because the machine was too busy to keep time.
-pub struct PunctualRun {
+pub struct LagFreeLiveRun {
     pub run: LiveRun,
     pub thrown_away: u32,
 }
 
-impl LiveTrial<'_> {
+impl LiveScenarioTrial<'_> {
     /// Returns the simulated runs to compare with.
-    pub fn envelope(&self) -> Envelope {
+    pub fn envelope(&self) -> ModelRunEnvelope {
         let mut plan = (**self.plan).clone();
         if let Some(sentinel) = &mut plan.sentinel {
             // Live Sentinels use the same binary as the servers.
             sentinel.config.release = SentinelRelease::of_server(&self.binary.label);
         }
-        Envelope::new(Arc::new(plan), self.binary.behaviour, SEEDS)
+        ModelRunEnvelope::new(Arc::new(plan), self.binary.behaviour, SEEDS)
     }
 
     /// Executes run number `n`, and repeats it until its timing is accurate.
-    pub fn drive(&self, n: u32) -> Result<PunctualRun, LiveError> {
+    pub fn drive(&self, n: u32) -> Result<LagFreeLiveRun, LiveError> {
         let mut thrown_away = 0;
         loop {
             let run = drive(self.plan, self.binary, self.seed, n, self.timeout)?;
             if run.is_punctual() || thrown_away == MAX_DISCARDED {
-                return Ok(PunctualRun { run, thrown_away });
+                return Ok(LagFreeLiveRun { run, thrown_away });
             }
             thrown_away += 1;
         }
     }
 
     /// Compares a live run with the simulated runs.
-    pub fn compare(&self, run: &LiveRun, n: u32, envelope: &mut Envelope) -> Agreement {
+    pub fn compare(
+        &self,
+        run: &LiveRun,
+        n: u32,
+        envelope: &mut ModelRunEnvelope,
+    ) -> ModelAgreement {
         let mut observations = verdict::check_replies(run);
         let cluster = self.plan.cluster.as_ref();
         let story = cluster.map(|_| live_history(self.plan, &run.lines));
@@ -69,8 +74,8 @@ impl LiveTrial<'_> {
     }
 
     /// Labels the observations of run number `n`.
-    pub fn agreement(&self, n: u32, observations: Vec<Observation>) -> Agreement {
-        Agreement {
+    pub fn agreement(&self, n: u32, observations: Vec<ComparedAspect>) -> ModelAgreement {
+        ModelAgreement {
             label: self.binary.label.clone(),
             version: self.binary.version.clone(),
             behaviour: self.binary.behaviour.name,

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::Args;
 use rebound_batch::{CheckOptions, MutateOptions, MutateReport, Seeds};
 use rebound_sim::scenario::defect_named;
-use rebound_sim::valkey::Defect;
+use rebound_sim::valkey::InjectedDefect;
 
 use crate::arguments::{BehaviourArgument, JobsArgument, SeedRange, parse_seed_range};
 use crate::commands::compare::plans;
@@ -28,7 +28,7 @@ pub struct Arguments {
     behaviour: BehaviourArgument,
     /// Inject only these defects, such as pause-lifted-early
     #[arg(long, value_name = "DEFECT,…", value_delimiter = ',', value_parser = defect_named)]
-    broken: Vec<Defect>,
+    broken: Vec<InjectedDefect>,
     #[command(flatten)]
     jobs: JobsArgument,
 }
@@ -36,7 +36,7 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let usual = Seeds(0..CheckOptions::SEEDS_PER_SCENARIO);
     let defects = match arguments.broken[..] {
-        [] => Defect::ALL.to_vec(),
+        [] => InjectedDefect::ALL.to_vec(),
         _ => arguments.broken.clone(),
     };
     let options = MutateOptions {

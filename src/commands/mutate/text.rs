@@ -2,7 +2,7 @@
 
 use rebound_batch::MutateReport;
 use rebound_batch::mutate::{Mutant, MutantOutcome, ScenarioMutants};
-use rebound_sim::valkey::Defect;
+use rebound_sim::valkey::InjectedDefect;
 
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, labelled, wrap};
@@ -84,7 +84,12 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutants, seeds: &str) -> Str
 
 /// Lists the undetected defects, with a description of those that changed a run.
 fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
-    let what = |name: &&str| entry(name, Defect::named(name).map_or("", Defect::description));
+    let what = |name: &&str| {
+        entry(
+            name,
+            InjectedDefect::named(name).map_or("", InjectedDefect::description),
+        )
+    };
     let survived: String = survived.iter().map(what).collect();
     section(
         out,
@@ -100,7 +105,7 @@ fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
 fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutants], seeds: &str) -> String {
     let (mut detected, mut survived, mut not_reached) = (String::new(), Vec::new(), Vec::new());
     let (mut tried, mut number) = (0, 0);
-    for defect in Defect::ALL.map(Defect::name) {
+    for defect in InjectedDefect::ALL.map(InjectedDefect::name) {
         let with = |outcome: MutantOutcome| {
             let has = move |scenario: &&&ScenarioMutants| {
                 scenario.with(outcome).any(|tried| tried.defect == defect)

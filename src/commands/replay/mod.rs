@@ -37,7 +37,7 @@ pub struct Arguments {
     window: WindowArguments,
     /// Print only this kind of event; can be repeated
     #[arg(long, value_name = "KIND", value_delimiter = ',')]
-    kind: Vec<KindArgument>,
+    kind: Vec<EventKindArgument>,
     /// Print at most N lines, or rows of a diagram
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
@@ -67,7 +67,7 @@ pub struct Arguments {
 
 /// The values of `--kind`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-enum KindArgument {
+enum EventKindArgument {
     /// Roles, links, failover states
     Node,
     /// Messages of replication handshakes and hand-overs
@@ -90,19 +90,19 @@ enum KindArgument {
     Log,
 }
 
-impl From<KindArgument> for StoryKind {
-    fn from(kind: KindArgument) -> StoryKind {
+impl From<EventKindArgument> for StoryKind {
+    fn from(kind: EventKindArgument) -> StoryKind {
         match kind {
-            KindArgument::Node => StoryKind::Node,
-            KindArgument::Handshake => StoryKind::Handshake,
-            KindArgument::Operator => StoryKind::Operator,
-            KindArgument::Fault => StoryKind::Fault,
-            KindArgument::Command => StoryKind::Command,
-            KindArgument::Gate => StoryKind::Gate,
-            KindArgument::Connection => StoryKind::Connection,
-            KindArgument::Message => StoryKind::Message,
-            KindArgument::Cause => StoryKind::Cause,
-            KindArgument::Log => StoryKind::Log,
+            EventKindArgument::Node => StoryKind::Node,
+            EventKindArgument::Handshake => StoryKind::Handshake,
+            EventKindArgument::Operator => StoryKind::Operator,
+            EventKindArgument::Fault => StoryKind::Fault,
+            EventKindArgument::Command => StoryKind::Command,
+            EventKindArgument::Gate => StoryKind::Gate,
+            EventKindArgument::Connection => StoryKind::Connection,
+            EventKindArgument::Message => StoryKind::Message,
+            EventKindArgument::Cause => StoryKind::Cause,
+            EventKindArgument::Log => StoryKind::Log,
         }
     }
 }

@@ -1,29 +1,29 @@
 //! Default file names for HTML reports. A name includes the scenario, behaviour and seeds, so that
 //! different reports do not overwrite each other.
 
-use crate::render::report::Document;
+use crate::render::report::ReportDocument;
 
 /// The length limit, excluding the extension.
 const MAX_CHARS: usize = 120;
 
 /// Returns the file name without its extension.
-pub fn default_stem(document: &Document) -> String {
+pub fn default_stem(document: &ReportDocument) -> String {
     let name = match document {
-        Document::Run(run) => {
+        ReportDocument::Run(run) => {
             let run = &run.report;
             format!("{}-{}-seed-{}", run.scenario, run.behaviour, run.seed)
         }
-        Document::SideBySide(beside) => {
+        ReportDocument::SideBySide(beside) => {
             let runs = beside.runs.iter().map(|run| run.report.behaviour.as_str());
             let runs: Vec<&str> = runs.collect();
             let of = &beside.runs[0].report;
             format!("{}-{}-seed-{}", of.scenario, runs.join("-"), of.seed)
         }
-        Document::Sweep(sweep) => format!(
+        ReportDocument::Sweep(sweep) => format!(
             "{}-{}-seeds-{}-{}",
             sweep.scenario, sweep.behaviour, sweep.seeds.from, sweep.seeds.to
         ),
-        Document::Compare(compare) => {
+        ReportDocument::Compare(compare) => {
             let of = match &compare.scenarios[..] {
                 [one] => format!("{}-", one.scenario),
                 _ => String::new(),
@@ -33,7 +33,7 @@ pub fn default_stem(document: &Document) -> String {
                 compare.seeds.from, compare.seeds.to
             )
         }
-        Document::Check(_) => "check".to_owned(),
+        ReportDocument::Check(_) => "check".to_owned(),
     };
     sanitize(&name)
 }

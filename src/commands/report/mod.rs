@@ -23,7 +23,7 @@ use crate::arguments::{
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, sanitize};
 use crate::render::report::index::KIND;
-use crate::render::report::{Document, page};
+use crate::render::report::{ReportDocument, page};
 use crate::render::text::baseline;
 use rebound_batch::files;
 
@@ -202,7 +202,10 @@ impl Arguments {
 
 /// Returns the last result among the inputs, with the status of its findings relative to the
 /// earlier ones. If the inputs are scenarios, it runs them.
-fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<TrackedFinding>), Failure> {
+fn read(
+    arguments: &Arguments,
+    out: &Output,
+) -> Result<(ReportDocument, Vec<TrackedFinding>), Failure> {
     let mut scenarios = Vec::new();
     let mut documents = Vec::new();
     for path in &arguments.inputs {
@@ -246,15 +249,15 @@ fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<TrackedFin
 fn add_diagram(
     arguments: &Arguments,
     path: &Path,
-    document: Document,
+    document: ReportDocument,
     out: &Output,
-) -> Result<Document, Failure> {
-    if let Document::Run(run) = document {
+) -> Result<ReportDocument, Failure> {
+    if let ReportDocument::Run(run) = document {
         let window = arguments.window.window()?;
         let named = arguments.scenario.as_deref();
         let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
         let drawn = out.with_spinner(&title, || redraw::redraw(run.report, path, named, window))?;
-        return Ok(Document::Run(Box::new(drawn)));
+        return Ok(ReportDocument::Run(Box::new(drawn)));
     }
     match arguments.diagram_option() {
         Some(option) => Err(Failure::usage(format!(

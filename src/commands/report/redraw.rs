@@ -9,7 +9,7 @@ use rebound_view::TimeWindow;
 
 use crate::arguments::{behaviour_named, load};
 use crate::exit::Failure;
-use crate::library::BuiltIn;
+use crate::library::BuiltInScenario;
 use crate::render::report::run::{RunPageData, capture};
 
 /// Repeats the run of `report` to draw it. Unless a scenario is `named`, one with the same name and
@@ -23,7 +23,8 @@ pub fn redraw(
     named: Option<&Path>,
     window: TimeWindow,
 ) -> Result<RunPageData, Failure> {
-    let built_in = BuiltIn::find(&report.scenario).and_then(|scenario| scenario.load().ok());
+    let built_in =
+        BuiltInScenario::find(&report.scenario).and_then(|scenario| scenario.load().ok());
     let plan = match named {
         Some(path) => {
             let (plan, _) = load(path, None)?;

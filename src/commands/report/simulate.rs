@@ -13,15 +13,15 @@ use crate::commands::{cause, compare};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::report::Document;
-use crate::render::report::run::{RunPageData, SideBySide, capture};
+use crate::render::report::ReportDocument;
+use crate::render::report::run::{RunPageData, SideBySideRuns, capture};
 
 /// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
 pub fn run(
     arguments: &Arguments,
     scenarios: Vec<PathBuf>,
     out: &Output,
-) -> Result<Document, Failure> {
+) -> Result<ReportDocument, Failure> {
     if let Some(scenario) = &arguments.scenario {
         return Err(Failure::usage(format!(
             "--scenario {} names the scenario of a run's JSON, but the input is a scenario: \
@@ -51,7 +51,7 @@ fn sweep_document(
     scenario: &Path,
     seeds: Seeds,
     out: &Output,
-) -> Result<Document, Failure> {
+) -> Result<ReportDocument, Failure> {
     let (plan, behaviour) = load(scenario, arguments.behaviour.name()?)?;
     let options = SweepOptions {
         behaviour,
@@ -60,7 +60,7 @@ fn sweep_document(
         ..SweepOptions::new(plan, seeds)
     };
     let swept = progress::sweep(&options, out)?;
-    Ok(Document::Sweep(Box::new(swept.report)))
+    Ok(ReportDocument::Sweep(Box::new(swept.report)))
 }
 
 fn comparison_document(
@@ -68,7 +68,7 @@ fn comparison_document(
     scenarios: &[PathBuf],
     seeds: Seeds,
     out: &Output,
-) -> Result<Document, Failure> {
+) -> Result<ReportDocument, Failure> {
     let behaviours = match (&arguments.behaviours, arguments.behaviour.name()?) {
         (Some(names), _) => compare::behaviours(names)?,
         (None, Some(name)) => compare::behaviours(&[name.to_owned()])?,
@@ -83,7 +83,7 @@ fn comparison_document(
         ..CompareOptions::new(plans, behaviours, seeds)
     };
     match progress::compare(&options, out)?.outcome {
-        CompareOutcome::Done(report) => Ok(Document::Compare(report)),
+        CompareOutcome::Done(report) => Ok(ReportDocument::Compare(report)),
         CompareOutcome::Stopped { .. } => Err(Failure {
             exit: Exit::Inconclusive,
             message: "the comparison was stopped: no page was written".to_owned(),
@@ -92,7 +92,11 @@ fn comparison_document(
 }
 
 /// Checks a folder of scenarios. `--seeds 0..N` sets the number of seeds per expectation.
-pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Document, Failure> {
+pub fn check(
+    arguments: &Arguments,
+    folder: &Path,
+    out: &Output,
+) -> Result<ReportDocument, Failure> {
     let shown = folder.display();
     if arguments.inputs.len() > 1 {
         return Err(Failure::usage(format!(
@@ -138,7 +142,7 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
             ),
         });
     }
-    Ok(Document::Check(Box::new(report)))
+    Ok(ReportDocument::Check(Box::new(report)))
 }
 
 /// Runs one seed under several behaviours.
@@ -147,7 +151,7 @@ fn side_by_side_document(
     scenario: &Path,
     names: &[String],
     out: &Output,
-) -> Result<Document, Failure> {
+) -> Result<ReportDocument, Failure> {
     let behaviours = compare::behaviours(names)?;
     if behaviours.len() < 2 {
         return Err(Failure::usage(format!(
@@ -164,7 +168,7 @@ fn side_by_side_document(
         .map(|behaviour| RunSpec::new(plan.clone(), behaviour, seed));
     let cases: Vec<RunSpec> = cases.collect();
     out.with_spinner(&cases[0].title(), || {
-        Ok(Document::SideBySide(Box::new(SideBySide::new(
+        Ok(ReportDocument::SideBySide(Box::new(SideBySideRuns::new(
             &cases, window,
         )?)))
     })
@@ -175,7 +179,7 @@ fn run_document(
     arguments: &Arguments,
     scenario: PathBuf,
     out: &Output,
-) -> Result<Document, Failure> {
+) -> Result<ReportDocument, Failure> {
     let run = RunArguments {
         scenario,
         behaviour: arguments.behaviour.clone(),
@@ -193,6 +197,6 @@ fn run_document(
         if drawn.report.verdict == Verdict::Flagged {
             case.reproduce(&drawn.report)?;
         }
-        Ok(Document::Run(Box::new(drawn)))
+        Ok(ReportDocument::Run(Box::new(drawn)))
     })
 }

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use rebound_batch::verify;
 use rebound_sim::results::{CheckId, RunReport};
 
-use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
-use crate::render::text::format::{Figures, count, judged_checks};
+use crate::render::ci::{
+    CiCase, CiCaseStatus, CiCaseSubject, CiReport, Reproducer, SourceLocation,
+};
+use crate::render::text::format::{SummaryFigures, count, judged_checks};
 
 pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) {
     let verdict = report.verdict.name();
@@ -14,16 +16,16 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
         "{} under {}, with real clients: {verdict}",
         report.scenario, report.behaviour
     );
-    ci_report.figures = Figures::of_run(report).named();
+    ci_report.figures = SummaryFigures::of_run(report).named();
     let place = SourceLocation::of(&run.plan.path);
     let base = CiCase::pending(
-        CaseSubject::Verdict,
+        CiCaseSubject::Verdict,
         place,
         &report.behaviour,
         format!("seed {}", run.seed),
     );
     let mut push = |case: CiCase, checks: &[CheckId]| {
-        let reproducer = (case.status != CaseStatus::Passed).then(|| Reproducer {
+        let reproducer = (case.status != CiCaseStatus::Passed).then(|| Reproducer {
             seed: run.seed,
             plan: Arc::clone(&run.plan),
             behaviour: run.behaviour,

@@ -14,7 +14,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::{Args, value_parser};
 use rebound_batch::files;
-use rebound_serve::{EndReason, LiveServer, Options, ServeOutcome, SessionConfig, WireReport};
+use rebound_serve::{
+    LiveServer, Options, ServeOutcome, SessionConfig, SessionEndReason, WireTrafficReport,
+};
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::NoTrace;
 use schemars::JsonSchema;
@@ -22,7 +24,7 @@ use serde::Serialize;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag;
 
-use self::program::Program;
+use self::program::ChildProgram;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{RunArguments, TargetArguments, load, session};
 use crate::commands::replay;
@@ -85,7 +87,7 @@ pub struct ServeReport {
     /// The session as a run, with a group for each client.
     run: RunReport,
     #[serde(flatten)]
-    wire: WireReport,
+    wire: WireTrafficReport,
     /// The number of connections refused because of `--max-connections`.
     turned_away: u64,
     /// The servers' largest lag behind the wall clock, in nanoseconds of virtual time.
@@ -162,14 +164,14 @@ fn serve(
         out.text(&text::addresses(&title, &addresses))?;
     }
     out.flush()?;
-    let mut program = Program::start(&arguments.program, &plan, &addresses, out)?;
+    let mut program = ChildProgram::start(&arguments.program, &plan, &addresses, out)?;
     let mut status = None;
     let mut poll_end = || {
         if is_stopped() {
-            return Some(EndReason::Stopped);
+            return Some(SessionEndReason::Stopped);
         }
         status = program.as_mut()?.status();
-        status.map(|_| EndReason::Left)
+        status.map(|_| SessionEndReason::Left)
     };
     let (width, printing) = (plan.names().width().max(10), RefCell::new((out, Ok(()))));
     let print_line = |line| {
@@ -243,7 +245,7 @@ fn report_session(
             None => "With --record FILE, `rebound replay FILE` prints the events.".to_owned(),
         };
         let gap = if out.quiet() { "" } else { "\n" };
-        let context = crate::commands::run::RunText {
+        let context = crate::commands::run::RunTextDetails {
             replay: &replay,
             more: &text::wire(&report),
             verified: true,

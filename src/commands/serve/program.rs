@@ -6,24 +6,24 @@ use std::path::Path;
 use std::process::{Child, ExitStatus};
 
 use rebound_conform::live::trampoline;
-use rebound_serve::{Addresses, ListenAddress};
+use rebound_serve::{ListenAddress, ServerAddresses};
 use rebound_sim::scenario::{MONITORED, Plan};
 
 use crate::exit::Failure;
 use crate::output::Output;
 
 /// A running child. It is killed on drop and, on Linux, when Rebound is killed.
-pub struct Program(Child);
+pub struct ChildProgram(Child);
 
-impl Program {
+impl ChildProgram {
     /// Starts `command_line` with the servers' addresses in its environment. Returns `None` if
     /// `command_line` is empty.
     pub fn start(
         command_line: &[OsString],
         plan: &Plan,
-        addresses: &Addresses,
+        addresses: &ServerAddresses,
         out: &Output,
-    ) -> Result<Option<Program>, Failure> {
+    ) -> Result<Option<ChildProgram>, Failure> {
         let Some((name, arguments)) = command_line.split_first() else {
             return Ok(None);
         };
@@ -52,7 +52,7 @@ impl Program {
         if out.json_wanted() {
             command.stdout(io::stderr());
         }
-        Ok(Some(Program(command.spawn().map_err(failed)?)))
+        Ok(Some(ChildProgram(command.spawn().map_err(failed)?)))
     }
 
     /// Returns the exit status, or `None` while the program runs.
@@ -61,7 +61,7 @@ impl Program {
     }
 }
 
-impl Drop for Program {
+impl Drop for ChildProgram {
     fn drop(&mut self) {
         // These fail only if the child has already exited.
         let _ = self.0.kill();

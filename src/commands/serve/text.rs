@@ -1,6 +1,6 @@
 //! The text that `rebound serve` prints in addition to a run's.
 
-use rebound_serve::{Addresses, ClientReport};
+use rebound_serve::{ClientReport, ServerAddresses};
 
 use super::ServeReport;
 use crate::render::text::format::{count, counts, grouped, row, short_span, wrap, wrapped_row};
@@ -9,7 +9,7 @@ use crate::render::text::format::{count, counts, grouped, row, short_span, wrap,
 const LATE_NS: u64 = 100_000_000;
 
 /// Lists the address of each listener.
-pub fn addresses(title: &str, addresses: &Addresses) -> String {
+pub fn addresses(title: &str, addresses: &ServerAddresses) -> String {
     let seconds = addresses.seconds;
     let mut text = wrap(
         &format!("serving {title}, for {seconds:.1}s from the first connection"),

@@ -6,12 +6,12 @@ use rebound_sim::results::CheckId;
 
 use super::finished::FinishedSweep;
 use super::text::{current_plan, featured_seed, seed_to_inspect, seeds_done, verdicts, worst};
-use crate::render::ci::{CaseSubject, CiCase, CiReport, Reproducer, SourceLocation};
-use crate::render::report::{Document, page};
+use crate::render::ci::{CiCase, CiCaseSubject, CiReport, Reproducer, SourceLocation};
+use crate::render::report::{ReportDocument, page};
 use crate::render::text::baseline;
 use crate::render::text::format::judged_checks;
 use crate::render::text::format::model_notice;
-use crate::render::text::format::{Figures, count, grouped, share};
+use crate::render::text::format::{SummaryFigures, count, grouped, share};
 use crate::render::text::summary::step_count;
 
 pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
@@ -23,7 +23,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
         finished.verdict().name()
     );
     ci_report.figures = figures(finished);
-    let report = Document::Sweep(Box::new(finished.report.clone()));
+    let report = ReportDocument::Sweep(Box::new(finished.report.clone()));
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));
     let checks = judged_checks(finished.report.real_servers.as_ref());
@@ -47,7 +47,7 @@ fn figures(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
         ("seeds", seeds_done(report, finished.seeds)),
         ("verdicts", verdicts(report)),
     ]);
-    figures.extend(Figures::of_sweep(report).named());
+    figures.extend(SummaryFigures::of_sweep(report).named());
     if let Some(worst) = worst(report) {
         figures.push(("worst", worst));
     }
@@ -134,7 +134,7 @@ impl FinishedSweep<'_> {
             SourceLocation::of(self.path()),
             format!("seeds {}", self.seeds),
         );
-        CiCase::pending(CaseSubject::Verdict, place, self.behaviour.name, seeds)
+        CiCase::pending(CiCaseSubject::Verdict, place, self.behaviour.name, seeds)
     }
 }
 

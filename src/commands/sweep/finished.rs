@@ -9,7 +9,7 @@ use rebound_sim::results::{SweepReport, Verdict};
 use rebound_sim::scenario::{Plan, replay_command};
 use rebound_sim::valkey::Behaviour;
 
-use super::{TimedReport, cases, text};
+use super::{TimedSweepReport, cases, text};
 use crate::arguments::baseline::{self, BaselineArguments};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -91,7 +91,7 @@ impl<'a> FinishedSweep<'a> {
             self.behaviour.name
         );
         cases::add(ci_report, self);
-        let timed = TimedReport::new(self.report, self.progress.filter(|_| self.timing));
+        let timed = TimedSweepReport::new(self.report, self.progress.filter(|_| self.timing));
         out.report(&timed, |out| text::text(out, self))?;
         out.flush()
     }

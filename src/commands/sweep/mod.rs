@@ -7,7 +7,7 @@ mod text;
 mod timing;
 
 pub use finished::FinishedSweep;
-pub use timing::TimedReport;
+pub use timing::TimedSweepReport;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::arguments::{JobsArgument, ScenarioSource, SeedArguments, TargetArgume
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::ci::{CaseSubject, CiCase, CiReport, SourceLocation};
+use crate::render::ci::{CiCase, CiCaseSubject, CiReport, SourceLocation};
 use swarm::SwarmArguments;
 
 /// Arguments of `rebound sweep`.
@@ -110,7 +110,7 @@ fn load(
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let behaviour = arguments.behaviour.find()?;
     let mut broken = |place, message: String| {
-        let case = CiCase::broken(CaseSubject::File, place, message.clone());
+        let case = CiCase::broken(CiCaseSubject::File, place, message.clone());
         ci_report.cases.push(case);
         Failure::usage(message)
     };

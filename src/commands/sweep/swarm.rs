@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 use std::time;
 
 use clap::Args;
-use rebound_batch::swarm::{CoverageReport, Guide, SwarmFinding, SwarmReport, TriggerSet};
+use rebound_batch::swarm::{
+    CoverageReport, FaultSearchStrategy, SwarmFinding, SwarmReport, TriggerSet,
+};
 use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
 use rebound_sim::scenario::shell_path;
 
@@ -51,7 +53,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         plan,
         seeds,
         budget: swarm.budget,
-        guide: Guide::Coverage,
+        guide: FaultSearchStrategy::Coverage,
         until_covered: swarm.until_covered,
         threads: arguments.jobs.threads(),
         max_time: arguments

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
-use rebound_sim::results::{ChainLengths, CheckId, Finding, MODEL, SeedList, SweepReport, Verdict};
+use rebound_sim::results::{
+    CheckId, Finding, MODEL, RedirectChainLengths, SeedList, SweepReport, Verdict,
+};
 use rebound_sim::scenario::{Plan, shell_path};
 use rebound_sim::trace::NoTrace;
 
@@ -14,11 +16,11 @@ use super::finished::FinishedSweep;
 use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    Figures, count, figure_rows, grouped, not_judged_row, rate, row, seed_list, share,
+    SummaryFigures, count, figure_rows, grouped, not_judged_row, rate, row, seed_list, share,
     unvalidated_row, verdict, wrapped_row,
 };
-use crate::render::text::summary::warnings::{self, Versions};
-use crate::render::text::summary::{Opening, paragraph};
+use crate::render::text::summary::warnings::{self, SimulatedVersions};
+use crate::render::text::summary::{SummaryOpening, paragraph};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::{baseline, latency, width};
@@ -36,7 +38,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     if !out.quiet() {
         text.push_str(&body(out, finished));
     } else if finished.verdict() == Verdict::Inconclusive {
-        let caveats = Opening::of_sweep(report).caveats;
+        let caveats = SummaryOpening::of_sweep(report).caveats;
         text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
     }
     if let Some(seed) = featured_seed(report) {
@@ -58,7 +60,7 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
     }
     text.extend(
-        Opening::of_sweep(report)
+        SummaryOpening::of_sweep(report)
             .paragraphs()
             .map(|it| paragraph(it, "")),
     );
@@ -70,7 +72,7 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
             finished.behaviour.options()
         );
     }
-    let versions = Versions {
+    let versions = SimulatedVersions {
         simulated: &[finished.behaviour],
         requested: finished.requested.as_slice(),
     };
@@ -130,7 +132,7 @@ fn figures(out: &Output, finished: &FinishedSweep<'_>) -> String {
         done = out.paint(Style::Warning, &done);
     }
     let speed = finished.progress.filter(|progress| progress.seeds > 0);
-    let figures = Figures::of_sweep(report);
+    let figures = SummaryFigures::of_sweep(report);
     let steps = report.steps.iter().map(|step| {
         let (applied, runs) = (grouped(step.applied), count(step.runs, "seed"));
         let text = format!("{}: took effect in {applied} of {runs}", step.action);
@@ -254,7 +256,7 @@ const HISTOGRAM_COLUMNS: usize = 80;
 
 /// Returns a histogram of the runs by their longest redirect chain.
 fn longest_chains(report: &SweepReport) -> String {
-    let label = |lengths: &ChainLengths| match (lengths.from, lengths.to) {
+    let label = |lengths: &RedirectChainLengths| match (lengths.from, lengths.to) {
         (0, _) => "none".to_owned(),
         (from, to) if from == to => grouped(from),
         (from, to) => format!("{} to {}", grouped(from), grouped(to)),

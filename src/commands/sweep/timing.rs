@@ -12,7 +12,7 @@ use serde::Serialize;
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "SweepReport")]
-pub struct TimedReport<'a> {
+pub struct TimedSweepReport<'a> {
     #[serde(flatten)]
     report: &'a SweepReport,
     /// Wall time of this process's share of the sweep, in nanoseconds; only with `--timing`.
@@ -26,14 +26,14 @@ pub struct TimedReport<'a> {
     seeds_per_s: Option<f64>,
 }
 
-impl<'a> TimedReport<'a> {
+impl<'a> TimedSweepReport<'a> {
     /// Adds the figures of `timing`, if given, to `report`.
-    pub fn new(report: &'a SweepReport, timing: Option<&SweepProgress>) -> TimedReport<'a> {
+    pub fn new(report: &'a SweepReport, timing: Option<&SweepProgress>) -> TimedSweepReport<'a> {
         let rate = |count: u64, timing: &SweepProgress| {
             let per_second = count as f64 / timing.elapsed.as_secs_f64().max(1e-9);
             (per_second * 10.0).round() / 10.0
         };
-        TimedReport {
+        TimedSweepReport {
             report,
             wall_ns: timing.map(|timing| timing.elapsed.as_nanos().try_into().unwrap_or(u64::MAX)),
             events_per_s: timing.map(|timing| rate(timing.events, timing)),

@@ -75,9 +75,9 @@ fn escape_property(text: &str) -> String {
 mod tests {
     use super::*;
     use crate::render::ci::location::SourceLocation;
-    use crate::render::ci::report::{CaseStatus, CaseSubject};
+    use crate::render::ci::report::{CiCaseStatus, CiCaseSubject};
 
-    fn failed(file: &str, status: CaseStatus) -> CiCase {
+    fn failed(file: &str, status: CiCaseStatus) -> CiCase {
         let place = SourceLocation {
             file: file.to_owned(),
             position: Some((3, 5)),
@@ -86,7 +86,7 @@ mod tests {
             status,
             behaviour: Some("8.0.1".to_owned()),
             expected: "100% clean".to_owned(),
-            ..CiCase::broken(CaseSubject::Expectation, place, "a, b: c".to_owned())
+            ..CiCase::broken(CiCaseSubject::Expectation, place, "a, b: c".to_owned())
         }
     }
 
@@ -94,7 +94,7 @@ mod tests {
     fn values_and_messages_are_escaped() {
         let mut ci_report = CiReport::new("rebound check", ".");
         let file = "s/a,b:c%\n::error::x.json";
-        ci_report.cases.push(failed(file, CaseStatus::Failed));
+        ci_report.cases.push(failed(file, CiCaseStatus::Failed));
         assert_eq!(
             lines(&ci_report),
             "::error file=s/a%2Cb%3Ac%25%0A%3A%3Aerror%3A%3Ax.json,line=3,col=5,\
@@ -107,8 +107,10 @@ mod tests {
     fn the_last_annotation_counts_the_omitted_ones() {
         let mut ci_report = CiReport::new("rebound check", ".");
         for (count, lines_expected) in [(10, 10), (11, 10), (40, 10)] {
-            ci_report.cases = vec![failed("a.json", CaseStatus::Failed); count];
-            ci_report.cases.push(failed("a.json", CaseStatus::Drifted));
+            ci_report.cases = vec![failed("a.json", CiCaseStatus::Failed); count];
+            ci_report
+                .cases
+                .push(failed("a.json", CiCaseStatus::Drifted));
             let text = lines(&ci_report);
             let errors = text.lines().filter(|line| line.starts_with("::error "));
             assert_eq!(errors.count(), lines_expected);

@@ -31,7 +31,7 @@ pub struct Reproducer {
 
 /// A finding and the events around it.
 #[derive(Clone, Debug)]
-pub struct Explanation {
+pub struct FindingExplanation {
     /// The check, with the affected client and command.
     pub title: String,
     /// The finding's own explanation.
@@ -73,7 +73,7 @@ impl Reproducer {
     ///
     /// # Errors
     /// If the model panics.
-    pub fn explain(&self) -> Result<Option<Explanation>, Error> {
+    pub fn explain(&self) -> Result<Option<FindingExplanation>, Error> {
         let case = RunSpec::new(Arc::clone(&self.plan), self.behaviour, self.seed);
         let report = case.run(&mut NoTrace)?;
         let rank = |finding: &Finding| self.checks.iter().position(|one| *one == finding.check);
@@ -92,7 +92,7 @@ impl Reproducer {
             ],
             ..StoryFilter::story(finding.client_id().into_iter().collect())
         };
-        let picker = StepPicker {
+        let picker = ExplanationStepPicker {
             finding,
             plan: &self.plan,
             steps: Vec::new(),
@@ -104,14 +104,14 @@ impl Reproducer {
 }
 
 /// Selects the story lines that explain a finding.
-struct StepPicker<'a> {
+struct ExplanationStepPicker<'a> {
     finding: &'a Finding,
     plan: &'a Plan,
-    steps: Vec<PickedStep>,
+    steps: Vec<PickedExplanationStep>,
 }
 
 /// A selected line, before the story is shortened.
-struct PickedStep {
+struct PickedExplanationStep {
     line: StoryLine,
     /// The kind of fault, if the line is about a fault on a network path.
     path: Option<FaultKind>,
@@ -121,7 +121,7 @@ struct PickedStep {
     origin: Option<String>,
 }
 
-impl StepPicker<'_> {
+impl ExplanationStepPicker<'_> {
     /// Returns `true` if a line is about the finding's command.
     fn is_of_command(&self, line: &StoryLine) -> bool {
         let number = line.command.map(|number| format!(" #{number}"));
@@ -132,7 +132,7 @@ impl StepPicker<'_> {
     /// Returns the last scenario step before the finding, or else the first one.
     fn origin(&self) -> Option<&str> {
         let shows_at = self.finding.shows_at();
-        let known = |step: &'_ &PickedStep| step.origin.is_some();
+        let known = |step: &'_ &PickedExplanationStep| step.origin.is_some();
         let mut known = self.steps.iter().filter(known).peekable();
         let first = known.peek().copied();
         let before = known.take_while(|step| step.line.at_ns <= shows_at);
@@ -140,13 +140,13 @@ impl StepPicker<'_> {
     }
 
     /// Returns the finding as a step, since a command that is served at once has no other line.
-    fn found(&self) -> PickedStep {
+    fn found(&self) -> PickedExplanationStep {
         let client = self.finding.client.as_deref();
-        PickedStep {
+        PickedExplanationStep {
             origin: Some(
                 client.map_or("checks".to_owned(), |name| json_path::host(self.plan, name)),
             ),
-            ..PickedStep::from(StoryLine {
+            ..PickedExplanationStep::from(StoryLine {
                 at_ns: self.finding.at_ns,
                 kind: StoryKind::Command,
                 who: "checks".to_owned(),
@@ -158,7 +158,7 @@ impl StepPicker<'_> {
         }
     }
 
-    fn into_explanation(mut self) -> Explanation {
+    fn into_explanation(mut self) -> FindingExplanation {
         let json = std::fs::read_to_string(&self.plan.path).ok();
         let place = |path: &str| {
             let location = FileLocation::inside(Path::new(&self.plan.path), json.as_deref(), path);
@@ -169,7 +169,7 @@ impl StepPicker<'_> {
         let here = self.steps.partition_point(|step| step.line.at_ns <= at_ns);
         self.steps.insert(here, self.found());
         let left_out = cut(&mut self.steps, here + 1);
-        Explanation {
+        FindingExplanation {
             title: title(self.finding),
             why: self.finding.why.clone(),
             steps: self
@@ -183,9 +183,9 @@ impl StepPicker<'_> {
     }
 }
 
-impl From<StoryLine> for PickedStep {
-    fn from(line: StoryLine) -> PickedStep {
-        PickedStep {
+impl From<StoryLine> for PickedExplanationStep {
+    fn from(line: StoryLine) -> PickedExplanationStep {
+        PickedExplanationStep {
             line,
             path: None,
             alike: 0,
@@ -194,7 +194,7 @@ impl From<StoryLine> for PickedStep {
     }
 }
 
-impl PickedStep {
+impl PickedExplanationStep {
     fn to_step(&self, plan: &Plan, place: impl Fn(&str) -> SourceLocation) -> ExplanationStep {
         let line = &self.line;
         ExplanationStep {
@@ -214,7 +214,7 @@ impl PickedStep {
 
 /// Keeps the first and last of the `before` steps up to the finding, and the first few after it.
 /// Returns the number removed from the middle.
-fn cut(steps: &mut Vec<PickedStep>, before: usize) -> usize {
+fn cut(steps: &mut Vec<PickedExplanationStep>, before: usize) -> usize {
     steps.truncate(before + AFTER);
     let left_out = before.saturating_sub(FIRST + LAST);
     if left_out > 0 {
@@ -223,7 +223,7 @@ fn cut(steps: &mut Vec<PickedStep>, before: usize) -> usize {
     left_out
 }
 
-impl LineSink for StepPicker<'_> {
+impl LineSink for ExplanationStepPicker<'_> {
     fn line(&mut self, line: &StoryLine, trigger: Option<&Record>) {
         let event = trigger.map(|record| &record.event);
         // Only these kinds can be deferred, so for all others `trigger` is the line's own record.
@@ -242,7 +242,7 @@ impl LineSink for StepPicker<'_> {
         } else {
             None
         };
-        let is_same = |last: &&mut PickedStep| {
+        let is_same = |last: &&mut PickedExplanationStep| {
             path.is_some() && (last.path, last.line.at_ns) == (path, line.at_ns)
         };
         if let Some(last) = self.steps.last_mut().filter(is_same) {
@@ -252,10 +252,10 @@ impl LineSink for StepPicker<'_> {
         let origin = trigger
             .filter(|_| !is_command)
             .and_then(|record| json_path::origin(self.plan, record));
-        self.steps.push(PickedStep {
+        self.steps.push(PickedExplanationStep {
             path,
             origin,
-            ..PickedStep::from(line.clone())
+            ..PickedExplanationStep::from(line.clone())
         });
     }
 }
@@ -298,7 +298,7 @@ fn title(finding: &Finding) -> String {
     format!("{}{}", finding.check.name(), affected_suffix(finding))
 }
 
-impl Explanation {
+impl FindingExplanation {
     /// Returns the title and the explanation on one line.
     pub fn headline(&self) -> String {
         escape(&format!("{}: {}", self.title, self.why))
@@ -321,7 +321,7 @@ mod tests {
     #[test]
     fn long_explanations_are_cut_in_the_middle() {
         let step = |at_ns| {
-            PickedStep::from(StoryLine {
+            PickedExplanationStep::from(StoryLine {
                 at_ns,
                 kind: StoryKind::Node,
                 who: "a".to_owned(),
@@ -331,14 +331,14 @@ mod tests {
                 words: String::new(),
             })
         };
-        let times = |steps: &[PickedStep]| -> Vec<u64> {
+        let times = |steps: &[PickedExplanationStep]| -> Vec<u64> {
             steps.iter().map(|step| step.line.at_ns).collect()
         };
-        let mut steps: Vec<PickedStep> = (0..100).map(step).collect();
+        let mut steps: Vec<PickedExplanationStep> = (0..100).map(step).collect();
         assert_eq!(cut(&mut steps, 50), 20);
         let kept: Vec<u64> = (0..10).chain(30..60).collect();
         assert_eq!(times(&steps), kept);
-        let mut steps: Vec<PickedStep> = (0..4).map(step).collect();
+        let mut steps: Vec<PickedExplanationStep> = (0..4).map(step).collect();
         assert_eq!(cut(&mut steps, 3), 0);
         assert_eq!(times(&steps), [0, 1, 2, 3]);
     }

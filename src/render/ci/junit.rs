@@ -3,7 +3,7 @@
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use rebound_sim::scenario::escape;
 
-use super::report::{CaseStatus, CiCase, CiReport};
+use super::report::{CiCase, CiCaseStatus, CiReport};
 use crate::exit::Failure;
 
 /// Renders the XML document.
@@ -39,7 +39,7 @@ fn test_case(case: &CiCase) -> TestCase {
         test.extra
             .insert("file".into(), escape(&case.place.file).into());
     }
-    if case.status == CaseStatus::Passed && !case.details.is_empty() {
+    if case.status == CiCaseStatus::Passed && !case.details.is_empty() {
         test.set_system_out(case.detail_lines().join("\n"));
     }
     test
@@ -53,14 +53,14 @@ fn is_gitlab() -> bool {
 
 fn status(case: &CiCase) -> TestCaseStatus {
     let kind = match case.status {
-        CaseStatus::Passed => return TestCaseStatus::success(),
-        CaseStatus::NotJudged => {
+        CiCaseStatus::Passed => return TestCaseStatus::success(),
+        CiCaseStatus::NotJudged => {
             let mut status = TestCaseStatus::skipped();
             status.set_message(case.message());
             return status;
         }
-        CaseStatus::Failed | CaseStatus::Drifted => NonSuccessKind::Failure,
-        CaseStatus::Inconclusive | CaseStatus::Broken => NonSuccessKind::Error,
+        CiCaseStatus::Failed | CiCaseStatus::Drifted => NonSuccessKind::Failure,
+        CiCaseStatus::Inconclusive | CiCaseStatus::Broken => NonSuccessKind::Error,
     };
     let mut status = TestCaseStatus::non_success(kind);
     status

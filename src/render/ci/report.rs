@@ -7,7 +7,7 @@ use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
 use strum::{IntoStaticStr, VariantArray};
 
-use super::explanation::{Explanation, Reproducer};
+use super::explanation::{FindingExplanation, Reproducer};
 use super::location::SourceLocation;
 use super::rule::CiRule;
 use crate::exit::Failure;
@@ -80,7 +80,10 @@ impl CiReport {
     /// If the model panics.
     pub fn explain_problems(&mut self) -> Result<(), Failure> {
         let is_explainable = |case: &&mut CiCase| {
-            matches!(case.status, CaseStatus::Failed | CaseStatus::Inconclusive)
+            matches!(
+                case.status,
+                CiCaseStatus::Failed | CiCaseStatus::Inconclusive
+            )
         };
         for case in self
             .cases
@@ -102,10 +105,10 @@ impl CiReport {
 
     /// Adds a case for a failure that ended the command, unless a broken case already reports it.
     pub fn record_failure(&mut self, failure: &Failure) {
-        let is_broken = |case: &CiCase| case.status == CaseStatus::Broken;
+        let is_broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
         if !self.cases.iter().any(is_broken) {
             self.cases.push(CiCase::broken(
-                CaseSubject::Command,
+                CiCaseSubject::Command,
                 self.default_location.clone(),
                 failure.message.clone(),
             ));
@@ -116,7 +119,7 @@ impl CiReport {
 /// One test case in a CI report.
 #[derive(Clone, Debug)]
 pub struct CiCase {
-    pub subject: CaseSubject,
+    pub subject: CiCaseSubject,
     /// The place that defines the case.
     pub place: SourceLocation,
     /// The scenario's file, as [`SourceLocation::file`] has it.
@@ -125,7 +128,7 @@ pub struct CiCase {
     pub behaviour: Option<String>,
     /// The seeds as text, such as `seeds 0..20`, if the case has runs.
     pub seeds: Option<String>,
-    pub status: CaseStatus,
+    pub status: CiCaseStatus,
     /// The expected result. Empty for a broken case.
     pub expected: String,
     /// The actual result, or the error of a broken case.
@@ -137,12 +140,12 @@ pub struct CiCase {
     /// The run that shows the problem.
     pub reproducer: Option<Reproducer>,
     /// The reproducer's explanation, set by [`CiReport::explain_problems`].
-    pub explanation: Option<Explanation>,
+    pub explanation: Option<FindingExplanation>,
 }
 
 /// The assertion that a case makes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum CaseSubject {
+pub enum CiCaseSubject {
     /// A regression seed gives its recorded result.
     Regression(u64),
     /// A scenario meets its expectation under a behaviour.
@@ -160,7 +163,7 @@ pub enum CaseSubject {
 /// The result of a case.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "lowercase")]
-pub enum CaseStatus {
+pub enum CiCaseStatus {
     Passed,
     /// The result is as expected, but the trace hash has changed.
     Drifted,
@@ -174,17 +177,17 @@ pub enum CaseStatus {
     NotJudged,
 }
 
-impl From<Verdict> for CaseStatus {
-    fn from(verdict: Verdict) -> CaseStatus {
+impl From<Verdict> for CiCaseStatus {
+    fn from(verdict: Verdict) -> CiCaseStatus {
         match verdict {
-            Verdict::Clean => CaseStatus::Passed,
-            Verdict::Flagged => CaseStatus::Failed,
-            Verdict::Inconclusive => CaseStatus::Inconclusive,
+            Verdict::Clean => CiCaseStatus::Passed,
+            Verdict::Flagged => CiCaseStatus::Failed,
+            Verdict::Inconclusive => CiCaseStatus::Inconclusive,
         }
     }
 }
 
-impl CaseStatus {
+impl CiCaseStatus {
     pub fn name(self) -> &'static str {
         self.into()
     }
@@ -193,7 +196,7 @@ impl CaseStatus {
 impl CiCase {
     /// Returns a case about the runs of `seeds` under `behaviour`, without a result yet.
     pub fn pending(
-        subject: CaseSubject,
+        subject: CiCaseSubject,
         place: SourceLocation,
         behaviour: &str,
         seeds: String,
@@ -206,14 +209,14 @@ impl CiCase {
     }
 
     /// Returns a case that could not run, for the reason `why`.
-    pub fn broken(subject: CaseSubject, place: SourceLocation, why: String) -> CiCase {
+    pub fn broken(subject: CiCaseSubject, place: SourceLocation, why: String) -> CiCase {
         CiCase {
             subject,
             scenario: place.file.clone(),
             place,
             behaviour: None,
             seeds: None,
-            status: CaseStatus::Broken,
+            status: CiCaseStatus::Broken,
             expected: String::new(),
             found: why,
             course: None,
@@ -227,11 +230,11 @@ impl CiCase {
     /// check's findings, if it has any.
     pub fn for_check(&self, check: CheckId, found: Option<String>) -> CiCase {
         CiCase {
-            subject: CaseSubject::Check(check),
+            subject: CiCaseSubject::Check(check),
             status: match found {
-                None => CaseStatus::Passed,
-                Some(_) if check == CheckId::BudgetExceeded => CaseStatus::Inconclusive,
-                Some(_) => CaseStatus::Failed,
+                None => CiCaseStatus::Passed,
+                Some(_) if check == CheckId::BudgetExceeded => CiCaseStatus::Inconclusive,
+                Some(_) => CiCaseStatus::Failed,
             },
             expected: "no finding".to_owned(),
             found: found.unwrap_or_else(|| "none".to_owned()),
@@ -243,17 +246,17 @@ impl CiCase {
     /// checks already report it.
     fn rule(&self) -> Option<CiRule> {
         match (self.status, self.subject) {
-            (CaseStatus::Passed | CaseStatus::NotJudged, _)
-            | (CaseStatus::Failed | CaseStatus::Drifted, CaseSubject::Verdict) => None,
-            (_, CaseSubject::Check(check)) => Some(CiRule::Check(check)),
-            (_, CaseSubject::File) => Some(CiRule::File),
-            (CaseStatus::Broken, _) | (_, CaseSubject::Command) => Some(CiRule::Command),
-            (CaseStatus::Inconclusive, _) => Some(CiRule::Inconclusive),
-            (CaseStatus::Drifted, CaseSubject::Regression(_) | CaseSubject::Expectation) => {
+            (CiCaseStatus::Passed | CiCaseStatus::NotJudged, _)
+            | (CiCaseStatus::Failed | CiCaseStatus::Drifted, CiCaseSubject::Verdict) => None,
+            (_, CiCaseSubject::Check(check)) => Some(CiRule::Check(check)),
+            (_, CiCaseSubject::File) => Some(CiRule::File),
+            (CiCaseStatus::Broken, _) | (_, CiCaseSubject::Command) => Some(CiRule::Command),
+            (CiCaseStatus::Inconclusive, _) => Some(CiRule::Inconclusive),
+            (CiCaseStatus::Drifted, CiCaseSubject::Regression(_) | CiCaseSubject::Expectation) => {
                 Some(CiRule::Drift)
             }
-            (CaseStatus::Failed, CaseSubject::Regression(_)) => Some(CiRule::Regression),
-            (CaseStatus::Failed, CaseSubject::Expectation) => Some(CiRule::Expectation),
+            (CiCaseStatus::Failed, CiCaseSubject::Regression(_)) => Some(CiRule::Regression),
+            (CiCaseStatus::Failed, CiCaseSubject::Expectation) => Some(CiRule::Expectation),
         }
     }
 
@@ -261,12 +264,12 @@ impl CiCase {
     /// change.
     pub fn name(&self) -> String {
         let what = match self.subject {
-            CaseSubject::Regression(seed) => format!("regression seed {seed}"),
-            CaseSubject::Expectation => "expectation".to_owned(),
-            CaseSubject::Check(check) => check.name().to_owned(),
-            CaseSubject::Verdict => "verdict".to_owned(),
-            CaseSubject::File => "can be read".to_owned(),
-            CaseSubject::Command => "runs to its end".to_owned(),
+            CiCaseSubject::Regression(seed) => format!("regression seed {seed}"),
+            CiCaseSubject::Expectation => "expectation".to_owned(),
+            CiCaseSubject::Check(check) => check.name().to_owned(),
+            CiCaseSubject::Verdict => "verdict".to_owned(),
+            CiCaseSubject::File => "can be read".to_owned(),
+            CiCaseSubject::Command => "runs to its end".to_owned(),
         };
         match &self.behaviour {
             Some(behaviour) => format!("{what} under {behaviour}"),
@@ -377,9 +380,12 @@ mod tests {
     fn a_flagged_sweep_is_reported_through_its_checks() {
         let mut ci_report = CiReport::new("rebound sweep", "a.json");
         for (subject, status) in [
-            (CaseSubject::Check(CheckId::Bounce), CaseStatus::Failed),
-            (CaseSubject::Check(CheckId::LostWrite), CaseStatus::Passed),
-            (CaseSubject::Verdict, CaseStatus::Failed),
+            (CiCaseSubject::Check(CheckId::Bounce), CiCaseStatus::Failed),
+            (
+                CiCaseSubject::Check(CheckId::LostWrite),
+                CiCaseStatus::Passed,
+            ),
+            (CiCaseSubject::Verdict, CiCaseStatus::Failed),
         ] {
             ci_report.cases.push(CiCase {
                 status,
@@ -388,7 +394,7 @@ mod tests {
         }
         let rules: Vec<_> = ci_report.problems().map(|(rule, _)| rule.id()).collect();
         assert_eq!(rules, ["bounce"]);
-        ci_report.cases[2].status = CaseStatus::Inconclusive;
+        ci_report.cases[2].status = CiCaseStatus::Inconclusive;
         let rules: Vec<_> = ci_report.problems().map(|(rule, _)| rule.id()).collect();
         assert_eq!(rules, ["bounce", "inconclusive"]);
     }

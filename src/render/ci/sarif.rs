@@ -7,9 +7,9 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::explanation::Explanation;
+use super::explanation::FindingExplanation;
 use super::location::SourceLocation;
-use super::report::{CaseStatus, CiCase, CiReport};
+use super::report::{CiCase, CiCaseStatus, CiReport};
 use super::rule::CiRule;
 use crate::render::text::format::{URI_ESCAPED, instant};
 
@@ -115,7 +115,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
         .problems()
         .map(|(rule, case)| result(&rules, rule, case))
         .collect();
-    let broken = |case: &CiCase| case.status == CaseStatus::Broken;
+    let broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
     // Resolved findings go into a property. As results with `baselineState: absent`, they would be
     // alerts in consumers that ignore that field.
     let resolved: Vec<String> = ci_report
@@ -232,7 +232,7 @@ fn fingerprint(rule: CiRule, case: &CiCase) -> String {
 }
 
 /// Converts an explanation's steps to a code flow, which GitHub shows as a path.
-fn code_flow(explanation: &Explanation) -> Option<[Value; 1]> {
+fn code_flow(explanation: &FindingExplanation) -> Option<[Value; 1]> {
     let steps = explanation.steps.iter().map(|step| {
         let mut location = location(&step.place);
         let words = format!("{} {} {}", instant(step.at_ns), step.who, step.words);
@@ -268,7 +268,7 @@ fn artifact(file: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::render::ci::report::CaseSubject;
+    use crate::render::ci::report::CiCaseSubject;
 
     /// A changed fingerprint would reopen every alert that users have uploaded.
     #[test]
@@ -278,9 +278,9 @@ mod tests {
             position: Some((3, 5)),
         };
         let mut case = CiCase {
-            status: CaseStatus::Failed,
+            status: CiCaseStatus::Failed,
             behaviour: Some("8.0.1".to_owned()),
-            ..CiCase::broken(CaseSubject::Expectation, place, "found".to_owned())
+            ..CiCase::broken(CiCaseSubject::Expectation, place, "found".to_owned())
         };
         let first = fingerprint(CiRule::Expectation, &case);
         assert_eq!(first, "89d85fdd334c2046d2456922a91f1608");

@@ -3,7 +3,7 @@
 use strum::VariantArray;
 
 use super::markdown::{code_block, escape, table};
-use super::report::{CaseStatus, CaseSubject, CiCase, CiReport};
+use super::report::{CiCase, CiCaseStatus, CiCaseSubject, CiReport};
 use crate::render::text::format::{count, grouped};
 
 /// GitHub accepts 1 MiB for a step. This leaves some room for the step's other summaries.
@@ -41,7 +41,7 @@ fn problems(ci_report: &CiReport) -> String {
 /// Renders one item of the numbered list.
 fn problem(case: &CiCase) -> String {
     let seeds = case.seeds.as_deref().unwrap_or_default();
-    let what = if seeds.is_empty() || matches!(case.subject, CaseSubject::Regression(_)) {
+    let what = if seeds.is_empty() || matches!(case.subject, CiCaseSubject::Regression(_)) {
         case.name()
     } else {
         format!("{}, {seeds}", case.name())
@@ -83,8 +83,8 @@ fn totals(ci_report: &CiReport) -> String {
     }
     // The last column appears only if it has something to count.
     let has = |status| ci_report.cases.iter().any(|case| case.status == status);
-    let mut statuses = CaseStatus::VARIANTS.to_vec();
-    statuses.retain(|status| *status != CaseStatus::NotJudged || has(*status));
+    let mut statuses = CiCaseStatus::VARIANTS.to_vec();
+    statuses.retain(|status| *status != CiCaseStatus::NotJudged || has(*status));
     let row = |(name, cases): &(&str, Vec<&CiCase>)| {
         let with = |status| cases.iter().filter(|case| case.status == status).count();
         let counts = statuses.iter().map(|status| grouped(with(*status) as u64));

@@ -1,6 +1,6 @@
 //! Renderer of diagrams as Mermaid `sequenceDiagram` text, for pasting into an issue.
 
-use rebound_view::diagram::{Arrow, ArrowOutcome, Diagram, Row, RowContent};
+use rebound_view::diagram::{Arrow, ArrowOutcome, Diagram, DiagramRowContent, Row};
 
 use crate::render::text::format::count;
 
@@ -56,13 +56,13 @@ fn all_participants(diagram: &Diagram) -> String {
 fn row_line(diagram: &Diagram, row: &Row) -> String {
     let at = row.at;
     match &row.what {
-        RowContent::Note(note) => {
+        DiagramRowContent::Note(note) => {
             let over = note
                 .column
                 .map_or_else(|| all_participants(diagram), |c| format!("p{c}"));
             format!("    Note over {over}: {at} {}\n", escape(&note.label))
         }
-        RowContent::Fold(fold) => {
+        DiagramRowContent::Fold(fold) => {
             let over = match fold.columns[..] {
                 [] => all_participants(diagram),
                 [one] => format!("p{one}"),
@@ -71,7 +71,7 @@ fn row_line(diagram: &Diagram, row: &Row) -> String {
             let label = escape(&fold.label);
             format!("    Note over {over}: {at} {label} until {}\n", fold.until)
         }
-        RowContent::Arrow(arrow) => {
+        DiagramRowContent::Arrow(arrow) => {
             let arrow = &diagram.arrows[*arrow];
             let (line, more) = match (arrow.fate, arrow.look.answers()) {
                 (ArrowOutcome::Arrived(_), false) => ("->>", ""),
@@ -83,7 +83,7 @@ fn row_line(diagram: &Diagram, row: &Row) -> String {
             };
             arrow_line(arrow, line, &format!("{at} {}{more}", escape(&arrow.label)))
         }
-        RowContent::Departs(arrow) => {
+        DiagramRowContent::Departs(arrow) => {
             let arrow = &diagram.arrows[*arrow];
             let to = escape(&diagram.columns[arrow.to].name);
             let label = escape(&arrow.label);
@@ -92,7 +92,7 @@ fn row_line(diagram: &Diagram, row: &Row) -> String {
                 arrow.from
             )
         }
-        RowContent::Arrives(arrow) => {
+        DiagramRowContent::Arrives(arrow) => {
             let arrow = &diagram.arrows[*arrow];
             let took = match arrow.fate {
                 ArrowOutcome::Arrived(at) => format!(", after {}", at.since(arrow.sent)),

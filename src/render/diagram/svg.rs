@@ -1,7 +1,8 @@
 //! Renderer of diagrams as self-contained SVG, which follows the reader's light or dark theme.
 
 use rebound_view::diagram::{
-    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, Fold, HostStatus, Note, RowContent,
+    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, DiagramRowContent, FoldedDiagramRows,
+    HostStatus, Note,
 };
 
 use super::layout::{arrow_label, wrap_label};
@@ -49,11 +50,15 @@ pub fn render(diagram: &Diagram) -> String {
         }
         last = Some(row.at);
         match &row.what {
-            RowContent::Arrow(arrow) => layout.arrow(&diagram.arrows[*arrow], top, &mut svg),
-            RowContent::Departs(arrow) => layout.departs(&diagram.arrows[*arrow], top, &mut svg),
-            RowContent::Arrives(arrow) => layout.arrives(&diagram.arrows[*arrow], top, &mut svg),
-            RowContent::Note(note) => layout.note(note, top, &mut svg),
-            RowContent::Fold(fold) => layout.fold(fold, top, &mut svg),
+            DiagramRowContent::Arrow(arrow) => layout.arrow(&diagram.arrows[*arrow], top, &mut svg),
+            DiagramRowContent::Departs(arrow) => {
+                layout.departs(&diagram.arrows[*arrow], top, &mut svg)
+            }
+            DiagramRowContent::Arrives(arrow) => {
+                layout.arrives(&diagram.arrows[*arrow], top, &mut svg)
+            }
+            DiagramRowContent::Note(note) => layout.note(note, top, &mut svg),
+            DiagramRowContent::Fold(fold) => layout.fold(fold, top, &mut svg),
         }
     }
     layout.column_headers(diagram, &mut svg);
@@ -151,11 +156,17 @@ impl SvgLayout {
         layout
     }
 
-    fn height(&self, what: &RowContent) -> f64 {
+    fn height(&self, what: &DiagramRowContent) -> f64 {
         match what {
-            RowContent::Arrow(_) | RowContent::Departs(_) | RowContent::Arrives(_) => ARROW_HEIGHT,
-            RowContent::Note(note) => LINE_HEIGHT * self.note_lines(note).0.len() as f64 + 6.0,
-            RowContent::Fold(fold) => LINE_HEIGHT * self.fold_lines(fold).len() as f64 + 12.0,
+            DiagramRowContent::Arrow(_)
+            | DiagramRowContent::Departs(_)
+            | DiagramRowContent::Arrives(_) => ARROW_HEIGHT,
+            DiagramRowContent::Note(note) => {
+                LINE_HEIGHT * self.note_lines(note).0.len() as f64 + 6.0
+            }
+            DiagramRowContent::Fold(fold) => {
+                LINE_HEIGHT * self.fold_lines(fold).len() as f64 + 12.0
+            }
         }
     }
 
@@ -245,13 +256,16 @@ impl SvgLayout {
     /// Draws the line of an arrow that spans several rows, once per arrow.
     fn long_arrow(&self, diagram: &Diagram, place: usize, svg: &mut SvgWriter) {
         let (index, begins) = match diagram.rows[place].what {
-            RowContent::Departs(arrow) => (arrow, Some(place)),
-            RowContent::Arrives(arrow) => (arrow, None),
-            RowContent::Arrow(_) | RowContent::Note(_) | RowContent::Fold(_) => return,
+            DiagramRowContent::Departs(arrow) => (arrow, Some(place)),
+            DiagramRowContent::Arrives(arrow) => (arrow, None),
+            DiagramRowContent::Arrow(_)
+            | DiagramRowContent::Note(_)
+            | DiagramRowContent::Fold(_) => return,
         };
-        let find = |wanted: &RowContent| diagram.rows.iter().position(|row| row.what == *wanted);
-        let ends = find(&RowContent::Arrives(index));
-        if begins.is_none() && find(&RowContent::Departs(index)).is_some() {
+        let find =
+            |wanted: &DiagramRowContent| diagram.rows.iter().position(|row| row.what == *wanted);
+        let ends = find(&DiagramRowContent::Arrives(index));
+        if begins.is_none() && find(&DiagramRowContent::Departs(index)).is_some() {
             return;
         }
         let arrow = &diagram.arrows[index];
@@ -409,12 +423,12 @@ impl SvgLayout {
         });
     }
 
-    fn fold_lines(&self, fold: &Fold) -> Vec<String> {
+    fn fold_lines(&self, fold: &FoldedDiagramRows) -> Vec<String> {
         let text = format!("{} until {}", fold.label, fold.until);
         wrap_label(&text, ((self.width - GUTTER - 24.0) / CHAR_WIDTH) as usize)
     }
 
-    fn fold(&self, fold: &Fold, top: f64, svg: &mut SvgWriter) {
+    fn fold(&self, fold: &FoldedDiagramRows, top: f64, svg: &mut SvgWriter) {
         let lines = self.fold_lines(fold);
         let bounces = if fold.bounces { " bounces" } else { "" };
         let first = fold
@@ -464,7 +478,7 @@ fn description(diagram: &Diagram) -> String {
     let bounces = diagram
         .rows
         .iter()
-        .filter(|row| matches!(row.what, RowContent::Arrow(arrow) if is_bounce(arrow)));
+        .filter(|row| matches!(row.what, DiagramRowContent::Arrow(arrow) if is_bounce(arrow)));
     format!(
         "Sequence diagram of {}: {}, {} of them bounces.",
         names.collect::<Vec<_>>().join(", "),

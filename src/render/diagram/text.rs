@@ -1,8 +1,8 @@
 //! Renderer of diagrams as terminal text.
 
 use rebound_view::diagram::{
-    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, Fold, HostStatus, Note, NoteStyle, Row,
-    RowContent,
+    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, DiagramRowContent, FoldedDiagramRows,
+    HostStatus, Note, NoteStyle, Row,
 };
 
 use super::layout::{arrow_label, centre, wrap_label};
@@ -21,7 +21,7 @@ const GAP: (usize, usize) = (8, 34);
 const REPEAT_HEADER_ROWS: usize = 20;
 
 /// The characters for lifelines and arrows.
-struct Glyphs {
+struct DiagramGlyphs {
     primary: char,
     lifeline: char,
     stopped: char,
@@ -36,7 +36,7 @@ struct Glyphs {
     dot: char,
 }
 
-const UNICODE: Glyphs = Glyphs {
+const UNICODE: DiagramGlyphs = DiagramGlyphs {
     primary: '┃',
     lifeline: '│',
     stopped: '╎',
@@ -51,7 +51,7 @@ const UNICODE: Glyphs = Glyphs {
     dot: '●',
 };
 
-const ASCII: Glyphs = Glyphs {
+const ASCII: DiagramGlyphs = DiagramGlyphs {
     primary: '#',
     lifeline: '|',
     stopped: '!',
@@ -134,11 +134,11 @@ fn to_charset(text: &str, ascii: bool) -> String {
 }
 
 /// One line of styled character cells.
-struct CellLine {
+struct StyledCellLine {
     cells: Vec<(char, Option<Style>)>,
 }
 
-impl CellLine {
+impl StyledCellLine {
     /// Writes `text` from cell `at` on, truncating it at the end of the line.
     fn write(&mut self, at: usize, text: &str, style: Option<Style>) {
         for (cell, c) in self.cells.iter_mut().skip(at).zip(text.chars()) {
@@ -168,7 +168,7 @@ struct TextLayout {
     gutter: usize,
     /// The position of each lifeline.
     at: Vec<usize>,
-    glyphs: Glyphs,
+    glyphs: DiagramGlyphs,
     ascii: bool,
 }
 
@@ -224,7 +224,7 @@ impl TextLayout {
         let mut names = self.empty();
         let mut roles = self.empty();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
-            let put = |line: &mut CellLine, text: &str, style| {
+            let put = |line: &mut StyledCellLine, text: &str, style| {
                 let text = to_charset(text, self.ascii);
                 let begin = centre(*at, text.chars().count(), self.gutter - 1, self.width);
                 line.write(begin, &text, Some(style));
@@ -242,14 +242,14 @@ impl TextLayout {
         }
     }
 
-    fn empty(&self) -> CellLine {
-        CellLine {
+    fn empty(&self) -> StyledCellLine {
+        StyledCellLine {
             cells: vec![(' ', None); self.width],
         }
     }
 
     /// Returns a line with only the lifelines.
-    fn blank(&self, diagram: &Diagram, row: usize) -> CellLine {
+    fn blank(&self, diagram: &Diagram, row: usize) -> StyledCellLine {
         let mut line = self.empty();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             let (glyph, style) = match status_at(column, row) {
@@ -265,12 +265,12 @@ impl TextLayout {
         line
     }
 
-    fn row(&self, diagram: &Diagram, place: usize, row: &Row) -> Vec<CellLine> {
+    fn row(&self, diagram: &Diagram, place: usize, row: &Row) -> Vec<StyledCellLine> {
         let blank = || self.blank(diagram, place);
         match &row.what {
-            RowContent::Note(note) => self.note(note, &blank),
-            RowContent::Fold(fold) => self.fold(fold, &blank),
-            RowContent::Arrow(arrow) => {
+            DiagramRowContent::Note(note) => self.note(note, &blank),
+            DiagramRowContent::Fold(fold) => self.fold(fold, &blank),
+            DiagramRowContent::Arrow(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let part = match arrow.fate {
                     ArrowOutcome::Arrived(_) => ArrowPart::Whole,
@@ -279,7 +279,7 @@ impl TextLayout {
                 };
                 self.arrow(arrow, &arrow_label(arrow), part, &blank)
             }
-            RowContent::Departs(arrow) => {
+            DiagramRowContent::Departs(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 self.arrow(
                     arrow,
@@ -288,7 +288,7 @@ impl TextLayout {
                     &blank,
                 )
             }
-            RowContent::Arrives(arrow) => {
+            DiagramRowContent::Arrives(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let took = match arrow.fate {
                     ArrowOutcome::Arrived(at) => {
@@ -301,7 +301,7 @@ impl TextLayout {
         }
     }
 
-    fn note(&self, note: &Note, blank: &dyn Fn() -> CellLine) -> Vec<CellLine> {
+    fn note(&self, note: &Note, blank: &dyn Fn() -> StyledCellLine) -> Vec<StyledCellLine> {
         let style = Some(note_style(note.look));
         let label = to_charset(&note.label, self.ascii);
         let Some(column) = note.column else {
@@ -335,7 +335,11 @@ impl TextLayout {
         lines
     }
 
-    fn fold(&self, fold: &Fold, blank: &dyn Fn() -> CellLine) -> Vec<CellLine> {
+    fn fold(
+        &self,
+        fold: &FoldedDiagramRows,
+        blank: &dyn Fn() -> StyledCellLine,
+    ) -> Vec<StyledCellLine> {
         let style = Some(if fold.bounces {
             Style::Bad
         } else {
@@ -364,8 +368,8 @@ impl TextLayout {
         arrow: &Arrow,
         label: &str,
         part: ArrowPart,
-        blank: &dyn Fn() -> CellLine,
-    ) -> Vec<CellLine> {
+        blank: &dyn Fn() -> StyledCellLine,
+    ) -> Vec<StyledCellLine> {
         let style = arrow_style(arrow.look);
         let label = to_charset(label, self.ascii);
         let (from, to) = (self.at[arrow.from], self.at[arrow.to]);

@@ -4,22 +4,22 @@ use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{CheckReport, MODEL, RunReport, SweepReport};
 use strum::IntoStaticStr;
 
-use super::run::{RunPageData, SideBySide};
+use super::run::{RunPageData, SideBySideRuns};
 
 /// A result that can be rendered as a page.
-pub enum Document {
+pub enum ReportDocument {
     Run(Box<RunPageData>),
     /// Runs of one scenario and seed under several behaviours.
-    SideBySide(Box<SideBySide>),
+    SideBySide(Box<SideBySideRuns>),
     Sweep(Box<SweepReport>),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
 }
 
-impl Document {
+impl ReportDocument {
     /// Returns the reason why a run has no diagram, if it has none.
     pub fn no_diagram_reason(&self) -> Option<&str> {
-        let Document::Run(run) = self else {
+        let ReportDocument::Run(run) = self else {
             return None;
         };
         run.details.as_ref().err().map(String::as_str)
@@ -28,40 +28,40 @@ impl Document {
     /// Returns the model version that produced it.
     pub fn model(&self) -> &str {
         match self {
-            Document::Run(run) => &run.report.model,
-            Document::SideBySide(_) => MODEL,
-            Document::Sweep(report) => &report.model,
-            Document::Compare(report) => &report.model,
-            Document::Check(report) => &report.model,
+            ReportDocument::Run(run) => &run.report.model,
+            ReportDocument::SideBySide(_) => MODEL,
+            ReportDocument::Sweep(report) => &report.model,
+            ReportDocument::Compare(report) => &report.model,
+            ReportDocument::Check(report) => &report.model,
         }
     }
 
-    pub fn kind(&self) -> DocumentKind {
+    pub fn kind(&self) -> ReportDocumentKind {
         match self {
-            Document::Run(_) | Document::SideBySide(_) => DocumentKind::Run,
-            Document::Sweep(_) => DocumentKind::Sweep,
-            Document::Compare(_) => DocumentKind::Compare,
-            Document::Check(_) => DocumentKind::Check,
+            ReportDocument::Run(_) | ReportDocument::SideBySide(_) => ReportDocumentKind::Run,
+            ReportDocument::Sweep(_) => ReportDocumentKind::Sweep,
+            ReportDocument::Compare(_) => ReportDocumentKind::Compare,
+            ReportDocument::Check(_) => ReportDocumentKind::Check,
         }
     }
 }
 
-/// The command that produced a [`Document`].
+/// The command that produced a [`ReportDocument`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-pub enum DocumentKind {
+pub enum ReportDocumentKind {
     Run,
     Sweep,
     Compare,
     Check,
 }
 
-impl DocumentKind {
-    pub const ALL: [DocumentKind; 4] = [
-        DocumentKind::Run,
-        DocumentKind::Sweep,
-        DocumentKind::Compare,
-        DocumentKind::Check,
+impl ReportDocumentKind {
+    pub const ALL: [ReportDocumentKind; 4] = [
+        ReportDocumentKind::Run,
+        ReportDocumentKind::Sweep,
+        ReportDocumentKind::Compare,
+        ReportDocumentKind::Check,
     ];
 
     /// Returns the name of the subcommand.
@@ -72,10 +72,10 @@ impl DocumentKind {
     /// Returns the `schema` field of this kind of JSON result.
     pub const fn schema(self) -> &'static str {
         match self {
-            DocumentKind::Run => RunReport::SCHEMA,
-            DocumentKind::Sweep => SweepReport::SCHEMA,
-            DocumentKind::Compare => CompareReport::SCHEMA,
-            DocumentKind::Check => CheckReport::SCHEMA,
+            ReportDocumentKind::Run => RunReport::SCHEMA,
+            ReportDocumentKind::Sweep => SweepReport::SCHEMA,
+            ReportDocumentKind::Compare => CompareReport::SCHEMA,
+            ReportDocumentKind::Check => CheckReport::SCHEMA,
         }
     }
 }

@@ -6,7 +6,7 @@ use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{CheckReport, RunReport, SeedSpan, SweepReport, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::document::Document;
+use super::document::ReportDocument;
 use super::{check, sweep};
 use crate::output::sanitize;
 use crate::render::html::markup;
@@ -30,10 +30,10 @@ pub struct PageMetadata {
 }
 
 impl PageMetadata {
-    pub fn of(document: &Document) -> PageMetadata {
+    pub fn of(document: &ReportDocument) -> PageMetadata {
         let kind = document.kind().name().to_owned();
         match document {
-            Document::Run(run) => {
+            ReportDocument::Run(run) => {
                 let report = &run.report;
                 PageMetadata {
                     kind,
@@ -43,7 +43,7 @@ impl PageMetadata {
                     behaviours: vec![report.behaviour.clone()],
                 }
             }
-            Document::SideBySide(beside) => {
+            ReportDocument::SideBySide(beside) => {
                 let reports = || beside.runs.iter().map(|run| &run.report);
                 let verdicts =
                     reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));
@@ -57,15 +57,15 @@ impl PageMetadata {
                     behaviours: reports().map(|run| run.behaviour.clone()).collect(),
                 }
             }
-            Document::Sweep(report) => PageMetadata {
+            ReportDocument::Sweep(report) => PageMetadata {
                 kind,
                 verdict: Some(sweep::verdict(report)),
                 result: sweep_result(report),
                 seeds: range(&report.seeds),
                 behaviours: vec![report.behaviour.clone()],
             },
-            Document::Compare(report) => of_comparison(kind, report),
-            Document::Check(report) => of_check(kind, report),
+            ReportDocument::Compare(report) => of_comparison(kind, report),
+            ReportDocument::Check(report) => of_check(kind, report),
         }
     }
 

@@ -18,30 +18,30 @@ use rebound_view::TimeWindow;
 use crate::exit::Failure;
 use crate::render::html;
 use crate::render::text::format::model_notice;
-pub use document::{Document, DocumentKind};
+pub use document::{ReportDocument, ReportDocumentKind};
 use metadata::PageMetadata;
 
 /// Runs `case` and returns its document, with a diagram of the whole run.
 ///
 /// # Errors
 /// If the model panics.
-pub fn of_run(case: &RunSpec) -> Result<Document, Failure> {
+pub fn of_run(case: &RunSpec) -> Result<ReportDocument, Failure> {
     let whole = TimeWindow {
         from: 0,
         until: None,
     };
-    Ok(Document::Run(Box::new(run::capture(case, whole)?)))
+    Ok(ReportDocument::Run(Box::new(run::capture(case, whole)?)))
 }
 
 /// Renders `document` as HTML. `followed` has the status of its findings relative to earlier
 /// reports.
-pub fn page(document: &Document, followed: &[TrackedFinding]) -> String {
+pub fn page(document: &ReportDocument, followed: &[TrackedFinding]) -> String {
     let page = match document {
-        Document::Run(report) => run::page(report, followed),
-        Document::SideBySide(runs) => run::side_by_side_page(runs),
-        Document::Sweep(report) => sweep::page(report, followed),
-        Document::Compare(report) => compare::page(report),
-        Document::Check(report) => check::page(report),
+        ReportDocument::Run(report) => run::page(report, followed),
+        ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
+        ReportDocument::Sweep(report) => sweep::page(report, followed),
+        ReportDocument::Compare(report) => compare::page(report),
+        ReportDocument::Check(report) => check::page(report),
     };
     let page = match model_notice(document.model()) {
         Some(notice) => html::with_notice(&page, &format!("This result {notice}.")),

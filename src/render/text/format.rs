@@ -7,8 +7,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    Bounces, ChainHop, CheckId, CheckTotals, ClientCounts, CommandCounts, Finding, Hops, MODEL,
-    Resyncs, RunReport, SeedList, SweepReport, Verdict, WriteCounts,
+    BounceCounts, CheckId, CheckTotals, ClientCounts, CommandCounts, Finding, MODEL,
+    RedirectChainHop, RedirectCounts, ResyncCounts, RunReport, SeedList, SweepReport, Verdict,
+    WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
@@ -104,9 +105,9 @@ pub fn labelled(label: &str, column: usize, value: &str) -> String {
 }
 
 /// Returns the rows of a run's or a sweep's figures. Rows of zeros need `all`.
-pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
+pub fn figure_rows(all: bool, figures: &SummaryFigures<'_>) -> String {
     let mut rows = figures.rows().to_vec();
-    let full = figures.resyncs.values().map(Resyncs::full).sum();
+    let full = figures.resyncs.values().map(ResyncCounts::full).sum();
     rows.push(("resyncs", full, resyncs(figures.resyncs)));
     let mut text = String::new();
     for (label, amount, value) in rows {
@@ -121,19 +122,19 @@ pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
 }
 
 /// The figures that a run and a sweep have in common.
-pub struct Figures<'a> {
+pub struct SummaryFigures<'a> {
     pub(super) clients: &'a ClientCounts,
     pub(super) commands: &'a CommandCounts,
     pub(super) writes: &'a WriteCounts,
-    pub(super) hops: &'a Hops,
-    bounces: &'a Bounces,
+    pub(super) hops: &'a RedirectCounts,
+    bounces: &'a BounceCounts,
     pub(super) errors: &'a BTreeMap<String, u64>,
-    resyncs: &'a BTreeMap<String, Resyncs>,
+    resyncs: &'a BTreeMap<String, ResyncCounts>,
 }
 
-impl<'a> Figures<'a> {
-    pub fn of_run(report: &'a RunReport) -> Figures<'a> {
-        Figures {
+impl<'a> SummaryFigures<'a> {
+    pub fn of_run(report: &'a RunReport) -> SummaryFigures<'a> {
+        SummaryFigures {
             clients: &report.clients,
             commands: &report.commands,
             writes: &report.writes,
@@ -144,8 +145,8 @@ impl<'a> Figures<'a> {
         }
     }
 
-    pub fn of_sweep(report: &'a SweepReport) -> Figures<'a> {
-        Figures {
+    pub fn of_sweep(report: &'a SweepReport) -> SummaryFigures<'a> {
+        SummaryFigures {
             clients: &report.clients,
             commands: &report.commands,
             writes: &report.writes,
@@ -191,7 +192,7 @@ pub fn unvalidated(what: &str) -> String {
 
 /// Returns a one-line histogram of redirects per command: bars on a logarithmic scale, then the
 /// counts.
-pub fn histogram(hops: &Hops) -> String {
+pub fn histogram(hops: &RedirectCounts) -> String {
     const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let most = hops.histogram.iter().max().copied().unwrap_or(0);
     let used = hops
@@ -269,7 +270,7 @@ pub fn writes(writes: &WriteCounts) -> String {
 }
 
 /// Formats each replica's resyncs, such as `b: 2 partial, 1 full (other-history)`.
-pub fn resyncs(resyncs: &BTreeMap<String, Resyncs>) -> String {
+pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
     let each = resyncs.iter().map(|(node, resyncs)| {
         let mut parts = Vec::new();
         if resyncs.partial > 0 {
@@ -289,7 +290,7 @@ pub fn resyncs(resyncs: &BTreeMap<String, Resyncs>) -> String {
 }
 
 /// Formats the totals and maxima of hops and bounces.
-pub fn redirects(hops: &Hops, bounces: &Bounces) -> String {
+pub fn redirects(hops: &RedirectCounts, bounces: &BounceCounts) -> String {
     format!(
         "{}, the longest chain {}; {}, at most {} for one command",
         count(hops.total, "hop"),
@@ -366,15 +367,15 @@ pub fn instant(at_ns: u64) -> String {
 const SHOWN_HOPS: (usize, usize) = (6, 3);
 
 /// Returns a table of a redirect chain, omitting the middle of a long one.
-pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
-    let widest = |of: fn(&ChainHop) -> &str| {
+pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
+    let widest = |of: fn(&RedirectChainHop) -> &str| {
         hops.iter()
             .map(|hop| display_width(of(hop)))
             .max()
             .unwrap_or(0)
     };
     let (node, to) = (widest(|hop| &hop.what.node), widest(|hop| &hop.what.to));
-    let line = |hop: &ChainHop| {
+    let line = |hop: &RedirectChainHop| {
         let mark = if hop.what.bounce {
             out.paint(Style::Bad, "BOUNCE")
         } else {
@@ -571,7 +572,7 @@ mod tests {
 
     #[test]
     fn a_long_histogram_fits_its_line() {
-        let hops = Hops {
+        let hops = RedirectCounts {
             total: 0,
             max_chain: 40,
             histogram: vec![1_000_000; 33],
@@ -586,12 +587,12 @@ mod tests {
 
     #[test]
     fn a_histogram_lists_only_nonzero_counts() {
-        let hops = Hops {
+        let hops = RedirectCounts {
             total: 9,
             max_chain: 3,
             histogram: vec![100, 0, 1, 7],
         };
         assert_eq!(histogram(&hops), "▕█ ▂▄▏  0: 100  2: 1  3+: 7");
-        assert_eq!(histogram(&Hops::default()), "▕▏");
+        assert_eq!(histogram(&RedirectCounts::default()), "▕▏");
     }
 }

@@ -1,6 +1,6 @@
 //! Latencies and outages of each client group.
 
-use rebound_sim::results::{GroupReport, ServiceReport};
+use rebound_sim::results::{ClientGroupReport, LatencyOutageReport};
 
 use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
 use crate::render::text::table::AlignedTable;
@@ -8,7 +8,7 @@ use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::width;
 
 /// Returns a table with rows for each group's reads and writes, omitting those without commands.
-pub fn table(groups: &[GroupReport]) -> String {
+pub fn table(groups: &[ClientGroupReport]) -> String {
     let mut table = AlignedTable::new(2, [Left, Right, Right, Right, Right, Right, Right, Left]);
     table.push(["", "commands", "p50", "p99", "p99.9", "max", "outage"]);
     let mut is_empty = true;
@@ -36,7 +36,7 @@ pub fn table(groups: &[GroupReport]) -> String {
 }
 
 /// Returns a row for each group of clients that had an outage.
-pub fn outages(groups: &[GroupReport]) -> String {
+pub fn outages(groups: &[ClientGroupReport]) -> String {
     let mut text = String::new();
     for group in groups {
         let kinds = [("writes", &group.writes), ("reads", &group.reads)];
@@ -57,7 +57,7 @@ pub fn outages(groups: &[GroupReport]) -> String {
     text
 }
 
-fn row(group: &GroupReport, kind: &str, service: &ServiceReport) -> [String; 8] {
+fn row(group: &ClientGroupReport, kind: &str, service: &LatencyOutageReport) -> [String; 8] {
     let latency = &service.latency;
     let (outage, of) = match service.clients_with_outage {
         0 => ("none".to_owned(), String::new()),
@@ -83,7 +83,7 @@ fn row(group: &GroupReport, kind: &str, service: &ServiceReport) -> [String; 8] 
 }
 
 /// Breaks the errors down by group, if there are several groups.
-fn errors(groups: &[GroupReport]) -> String {
+fn errors(groups: &[ClientGroupReport]) -> String {
     if groups.len() < 2 {
         return String::new();
     }
@@ -97,7 +97,7 @@ fn errors(groups: &[GroupReport]) -> String {
 }
 
 /// Formats the number of a group's clients that had an outage, in parentheses.
-fn clients_with_outage(group: &GroupReport, service: &ServiceReport) -> String {
+fn clients_with_outage(group: &ClientGroupReport, service: &LatencyOutageReport) -> String {
     let affected = grouped(service.clients_with_outage);
     format!("({affected} of {})", count(group.clients, "client"))
 }

@@ -9,16 +9,16 @@ use super::findings::LocatedFinding;
 use super::keys::{KEYS, KeyAction, PromptEdit, Zoom};
 use super::overview::{LEGEND, TimeSpan};
 use super::prompt::{Prompt, PromptKind, PromptState};
-use super::recording::{PlacedLine, Recording};
+use super::recording::{PositionedStoryLine, Recording};
 use crate::render::text::format::{count, grouped};
 
 /// The state of the TUI.
-pub struct App<'a> {
+pub struct TuiApp<'a> {
     recording: &'a Recording<'a>,
     cursor: RecordCursor,
     followed: Option<ClientId>,
-    story: Vec<PlacedLine>,
-    list_mode: ListMode,
+    story: Vec<PositionedStoryLine>,
+    list_mode: RecordPaneMode,
     breakpoints: BreakpointList,
     prompt: Option<Prompt>,
     notice: Option<FooterMessage>,
@@ -28,12 +28,12 @@ pub struct App<'a> {
     found: Option<usize>,
     /// The zoom level of the overview: the number of times that its span is halved.
     zoom_level: u32,
-    overlay: Option<Overlay>,
+    overlay: Option<TuiOverlay>,
 }
 
 /// A full-screen view that covers the panes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Overlay {
+pub enum TuiOverlay {
     /// The key help, scrolled down by this many lines.
     Help(usize),
     /// The list of findings, with the index of the selected one.
@@ -42,7 +42,7 @@ pub enum Overlay {
 
 /// The content of the record pane.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum ListMode {
+pub enum RecordPaneMode {
     Everything,
     /// Only the condensed story.
     Story,
@@ -63,15 +63,15 @@ pub enum LoopControl {
     Quit,
 }
 
-impl<'a> App<'a> {
+impl<'a> TuiApp<'a> {
     /// Creates the state at the start of the recording, following `client`.
-    pub fn new(recording: &'a Recording<'a>, client: Option<ClientId>) -> App<'a> {
-        let mut app = App {
+    pub fn new(recording: &'a Recording<'a>, client: Option<ClientId>) -> TuiApp<'a> {
+        let mut app = TuiApp {
             recording,
             cursor: RecordCursor::new(recording.records().len()),
             followed: client,
             story: recording.story(client),
-            list_mode: ListMode::Everything,
+            list_mode: RecordPaneMode::Everything,
             breakpoints: BreakpointList::default(),
             prompt: None,
             notice: None,
@@ -94,11 +94,11 @@ impl<'a> App<'a> {
 
     /// Creates the state at the most important finding, or else at the operator's first action,
     /// like the HTML report. Follows `client`, or else that finding's client.
-    pub fn open_at_finding(recording: &'a Recording<'a>, client: Option<ClientId>) -> App<'a> {
+    pub fn open_at_finding(recording: &'a Recording<'a>, client: Option<ClientId>) -> TuiApp<'a> {
         let worst = recording.worst(client);
         let first = (recording.clients() > 0).then_some(ClientId(0));
         let found = worst.and_then(|worst| recording.client_of(worst));
-        let mut app = App::new(recording, client.or(found).or(first));
+        let mut app = TuiApp::new(recording, client.or(found).or(first));
         match worst {
             Some(worst) => app.jump_to_finding(worst),
             None => app.cursor.go(recording.first_action().unwrap_or_default()),
@@ -122,12 +122,12 @@ impl<'a> App<'a> {
     }
 
     /// Returns the condensed story of the followed client.
-    pub fn story(&self) -> &[PlacedLine] {
+    pub fn story(&self) -> &[PositionedStoryLine] {
         &self.story
     }
 
     /// Returns the mode of the record pane.
-    pub fn list_mode(&self) -> ListMode {
+    pub fn list_mode(&self) -> RecordPaneMode {
         self.list_mode
     }
 
@@ -152,7 +152,7 @@ impl<'a> App<'a> {
     }
 
     /// Returns the open overlay, if any.
-    pub fn overlay(&self) -> Option<Overlay> {
+    pub fn overlay(&self) -> Option<TuiOverlay> {
         self.overlay
     }
 
@@ -185,15 +185,15 @@ impl<'a> App<'a> {
         }
         match action {
             KeyAction::Step(direction, by) => match self.list_mode {
-                ListMode::Everything => self.cursor.step(direction, by),
-                ListMode::Story => self.step_story(direction, by),
+                RecordPaneMode::Everything => self.cursor.step(direction, by),
+                RecordPaneMode::Story => self.step_story(direction, by),
             },
             KeyAction::Edge(direction) => self.cursor.step(direction, usize::MAX),
             KeyAction::Finding(_) | KeyAction::Choose if self.recording.findings().is_empty() => {
                 self.show_error("this run has no findings");
             }
             KeyAction::Finding(direction) => self.step_finding(direction),
-            KeyAction::Choose => self.overlay = Some(Overlay::Findings(self.near_finding())),
+            KeyAction::Choose => self.overlay = Some(TuiOverlay::Findings(self.near_finding())),
             KeyAction::Bounce(direction) => {
                 match TraceBreakpoint::Bounce.next(self.recording, self.position(), direction) {
                     Some(position) => self.cursor.go(position),
@@ -206,8 +206,8 @@ impl<'a> App<'a> {
             KeyAction::Ask(question) => self.ask(question),
             KeyAction::ToggleStory => {
                 self.list_mode = match self.list_mode {
-                    ListMode::Everything => ListMode::Story,
-                    ListMode::Story => ListMode::Everything,
+                    RecordPaneMode::Everything => RecordPaneMode::Story,
+                    RecordPaneMode::Story => RecordPaneMode::Everything,
                 }
             }
             KeyAction::NextFlagged => self.follow_flagged(),
@@ -218,7 +218,7 @@ impl<'a> App<'a> {
             KeyAction::Scroll(SeekDirection::Back) => {
                 self.first_node = self.first_node.saturating_sub(1)
             }
-            KeyAction::Help => self.overlay = Some(Overlay::Help(0)),
+            KeyAction::Help => self.overlay = Some(TuiOverlay::Help(0)),
             KeyAction::Quit => return LoopControl::Quit,
         }
         LoopControl::Continue
@@ -232,10 +232,10 @@ impl<'a> App<'a> {
 
     /// Performs a key's action in an overlay. Returns the overlay's next state, or `None` to close
     /// it.
-    fn act_in_overlay(&mut self, overlay: Overlay, action: KeyAction) -> Option<Overlay> {
+    fn act_in_overlay(&mut self, overlay: TuiOverlay, action: KeyAction) -> Option<TuiOverlay> {
         let (at, last) = match overlay {
-            Overlay::Help(down) => (down, KEYS.len() + LEGEND.len()),
-            Overlay::Findings(chosen) => (chosen, self.recording.findings().len()),
+            TuiOverlay::Help(down) => (down, KEYS.len() + LEGEND.len()),
+            TuiOverlay::Findings(chosen) => (chosen, self.recording.findings().len()),
         };
         let last = last.saturating_sub(1);
         let to = match action {
@@ -244,7 +244,7 @@ impl<'a> App<'a> {
             KeyAction::Edge(SeekDirection::Forward) => last,
             KeyAction::Edge(SeekDirection::Back) => 0,
             KeyAction::Choose => {
-                if let Overlay::Findings(chosen) = overlay {
+                if let TuiOverlay::Findings(chosen) = overlay {
                     self.jump_to_finding(chosen);
                 }
                 return None;
@@ -262,8 +262,8 @@ impl<'a> App<'a> {
             | KeyAction::Help => return None,
         };
         Some(match overlay {
-            Overlay::Help(_) => Overlay::Help(to),
-            Overlay::Findings(_) => Overlay::Findings(to),
+            TuiOverlay::Help(_) => TuiOverlay::Help(to),
+            TuiOverlay::Findings(_) => TuiOverlay::Findings(to),
         })
     }
 

@@ -3,7 +3,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Names, no_such};
+use rebound_sim::scenario::{DisplayNames, no_such};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Gate, GateVerdict, NodeId, ServerEvent};
 
@@ -45,7 +45,7 @@ impl TraceBreakpoint {
     ///
     /// # Errors
     /// Returns a message with the expected syntax, and the nearest name for a misspelled one.
-    pub fn parse(text: &str, names: Names<'_>) -> Result<TraceBreakpoint, String> {
+    pub fn parse(text: &str, names: DisplayNames<'_>) -> Result<TraceBreakpoint, String> {
         let mut words = text.split_whitespace();
         let kind = words.next().unwrap_or_default();
         let of = words.next();
@@ -85,7 +85,7 @@ impl TraceBreakpoint {
     }
 
     /// Formats the breakpoint in the syntax that [`parse`](Self::parse) accepts.
-    pub fn words(self, names: Names<'_>) -> String {
+    pub fn words(self, names: DisplayNames<'_>) -> String {
         let with = |kind: &str, of: Option<&str>| match of {
             Some(of) => format!("{kind} {of}"),
             None => kind.to_owned(),
@@ -154,7 +154,7 @@ impl TraceBreakpoint {
     }
 }
 
-fn node_named(name: &str, names: Names<'_>) -> Result<NodeId, String> {
+fn node_named(name: &str, names: DisplayNames<'_>) -> Result<NodeId, String> {
     names.node_named(name).map_err(|_| {
         let all: Vec<_> = (0..names.nodes() as u16)
             .map(|node| names.node(NodeId(node)))

@@ -3,9 +3,9 @@
 use ratatui::text::Line;
 use rebound_sim::results::Finding;
 
-use super::app::App;
+use super::app::TuiApp;
 use super::cursor::CursorPosition;
-use super::text::{Palette, StyledText, Tone};
+use super::text::{Palette, SemanticTextStyle, StyledText};
 use crate::render::text::format::{affected, count, grouped, instant};
 
 /// A finding's position in the recording.
@@ -21,7 +21,7 @@ pub struct LocatedFinding {
 
 /// Renders the findings in time order, one line each. The `chosen` one is shown in full.
 pub fn rows(
-    app: &App<'_>,
+    app: &TuiApp<'_>,
     chosen: Option<usize>,
     width: usize,
     palette: Palette,
@@ -33,10 +33,10 @@ pub fn rows(
             let finding = recording.finding(found);
             let here = chosen == Some(number);
             let (mark, tone) = match found.position {
-                _ if here => ("▶", Tone::Selected),
-                Some(position) if position <= app.position() => ("•", Tone::Plain),
-                Some(_) => (" ", Tone::Faint),
-                None => ("-", Tone::Faint),
+                _ if here => ("▶", SemanticTextStyle::Selected),
+                Some(position) if position <= app.position() => ("•", SemanticTextStyle::Plain),
+                Some(_) => (" ", SemanticTextStyle::Faint),
+                None => ("-", SemanticTextStyle::Faint),
             };
             let what = format!(
                 "{mark} {:>9} {}",
@@ -45,7 +45,7 @@ pub fn rows(
             );
             if here {
                 StyledText::new(tone, what)
-                    .with(Tone::Plain, format!(": {}", finding.why))
+                    .with(SemanticTextStyle::Plain, format!(": {}", finding.why))
                     .wrap(width, 2, palette)
             } else {
                 vec![StyledText::new(tone, what).truncate(width, palette)]
@@ -59,7 +59,7 @@ pub fn rows(
             "  and {} (counted, not kept)",
             count(all - listed, "more finding")
         );
-        let text = StyledText::new(Tone::Faint, words);
+        let text = StyledText::new(SemanticTextStyle::Faint, words);
         rows.push(vec![text.truncate(width, palette)]);
     }
     rows
@@ -71,7 +71,10 @@ pub fn truncate_row(row: &mut Vec<Line<'static>>, room: usize, (width, palette):
         let rest: Vec<String> = row.drain(room - 1..).map(|line| line.to_string()).collect();
         let indent = if room > 1 { "  " } else { "" };
         let words: Vec<&str> = rest.iter().map(|line| line.trim()).collect();
-        let text = StyledText::new(Tone::Plain, format!("{indent}{}", words.join(" ")));
+        let text = StyledText::new(
+            SemanticTextStyle::Plain,
+            format!("{indent}{}", words.join(" ")),
+        );
         row.push(text.truncate(width, palette));
     }
 }
@@ -97,7 +100,7 @@ fn name(finding: &Finding) -> String {
 }
 
 /// Returns the pane's title, with the number of findings per check.
-pub fn title(app: &App<'_>) -> String {
+pub fn title(app: &TuiApp<'_>) -> String {
     let report = app.recording().report();
     if report.findings_total.is_empty() {
         return "Findings: none".to_owned();

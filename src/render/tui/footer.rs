@@ -3,24 +3,28 @@
 use ratatui::text::Line;
 use textwrap::core::display_width;
 
-use super::app::App;
+use super::app::TuiApp;
 use super::breakpoints::FORMS;
 use super::panes::MAX_LINES;
 use super::prompt::PromptKind;
-use super::text::{Palette, StyledText, Tone};
+use super::text::{Palette, SemanticTextStyle, StyledText};
 use crate::render::text::format::{count, grouped};
 
 /// Renders the footer.
-pub fn lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
+pub fn lines(app: &TuiApp<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
     let mut lines = message_lines(app, width, palette);
     lines.extend(status(app, width).wrap(width, 1, palette));
     lines
 }
 
-fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
+fn message_lines(app: &TuiApp<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
     let mut lines = Vec::new();
     let notice = app.notice().map(|notice| {
-        let tone = if notice.bad { Tone::Bad } else { Tone::Plain };
+        let tone = if notice.bad {
+            SemanticTextStyle::Bad
+        } else {
+            SemanticTextStyle::Plain
+        };
         StyledText::new(tone, notice.words.clone())
     });
     if let Some(prompt) = app.prompt() {
@@ -31,9 +35,9 @@ fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'sta
         let room = width.saturating_sub(display_width(words) + 1);
         let hidden = prompt.answer().chars().count().saturating_sub(room);
         let answer: String = prompt.answer().chars().skip(hidden).collect();
-        let text = StyledText::new(Tone::Strong, words)
-            .with(Tone::Plain, answer)
-            .with(Tone::Selected, " ");
+        let text = StyledText::new(SemanticTextStyle::Strong, words)
+            .with(SemanticTextStyle::Plain, answer)
+            .with(SemanticTextStyle::Selected, " ");
         lines.push(text.truncate(width, palette));
         return lines;
     }
@@ -41,35 +45,40 @@ fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'sta
         lines.extend(notice.wrap(width, 2, palette).into_iter().take(MAX_LINES));
     } else if app.breakpoints().is_empty() {
         let keys = "← → step  n finding  b bounce  s story  ? help  q quit";
-        lines.push(StyledText::new(Tone::Faint, keys).truncate(width, palette));
+        lines.push(StyledText::new(SemanticTextStyle::Faint, keys).truncate(width, palette));
     } else {
         lines.push(breakpoints(app).truncate(width, palette));
     }
     lines
 }
 
-fn hint(app: &App<'_>, question: PromptKind) -> StyledText {
+fn hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
     let words = match question {
         PromptKind::Breakpoint => FORMS.to_owned(),
-        PromptKind::Delete => return breakpoints(app).with(Tone::Faint, "; type a number, or all"),
+        PromptKind::Delete => {
+            return breakpoints(app).with(SemanticTextStyle::Faint, "; type a number, or all");
+        }
         PromptKind::Time => "such as 1.2s; Esc cancels".to_owned(),
         PromptKind::Client => "GROUP/NUMBER, or a number counted across all groups".to_owned(),
         PromptKind::Search => "text in a record; Enter alone repeats the last search".to_owned(),
     };
-    StyledText::new(Tone::Faint, words)
+    StyledText::new(SemanticTextStyle::Faint, words)
 }
 
-fn breakpoints(app: &App<'_>) -> StyledText {
+fn breakpoints(app: &TuiApp<'_>) -> StyledText {
     let names = app.recording().names();
     let each = app.breakpoints().iter().enumerate();
     let each: Vec<_> = each
         .map(|(n, point)| format!("{} {}", n + 1, point.words(names)))
         .collect();
-    StyledText::new(Tone::Plain, format!("breakpoints: {}", each.join(", ")))
+    StyledText::new(
+        SemanticTextStyle::Plain,
+        format!("breakpoints: {}", each.join(", ")),
+    )
 }
 
 /// Returns the status line: time, record, seed and verdict, plus as many details as fit.
-fn status(app: &App<'_>, width: usize) -> StyledText {
+fn status(app: &TuiApp<'_>, width: usize) -> StyledText {
     let recording = app.recording();
     let report = recording.report();
     let at = app.now();
@@ -93,5 +102,5 @@ fn status(app: &App<'_>, width: usize) -> StyledText {
         }
         words.push_str(&more);
     }
-    StyledText::new(Tone::Selected, words)
+    StyledText::new(SemanticTextStyle::Selected, words)
 }

@@ -25,11 +25,11 @@ use signal_hook::consts::SIGINT;
 
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use app::{App, LoopControl};
+use app::{LoopControl, TuiApp};
 use recording::Recording;
 pub use recording::RecordingWindow;
 pub use terminal::check as check_terminal;
-use terminal::{Screen, TerminalInput};
+use terminal::{RawTerminalScreen, TerminalInput};
 use text::Palette;
 
 /// Opens the viewer on the run of `case`, following `chosen`, until the user quits.
@@ -47,7 +47,7 @@ pub fn open(
             window.from, window.until
         )));
     }
-    let mut app = App::open_at_finding(&recording, chosen);
+    let mut app = TuiApp::open_at_finding(&recording, chosen);
     let palette = Palette {
         coloured: out.coloured(),
     };
@@ -59,8 +59,8 @@ pub fn open(
 }
 
 /// Runs the event loop and then restores the terminal. Returns the input that ended the loop.
-fn event_loop(app: &mut App<'_>, palette: Palette) -> Result<TerminalInput, Failure> {
-    let mut screen = Screen::enter()?;
+fn event_loop(app: &mut TuiApp<'_>, palette: Palette) -> Result<TerminalInput, Failure> {
+    let mut screen = RawTerminalScreen::enter()?;
     loop {
         screen.draw(|frame| view::draw(app, palette, frame))?;
         let mut input = screen.next()?;
@@ -84,7 +84,7 @@ fn event_loop(app: &mut App<'_>, palette: Palette) -> Result<TerminalInput, Fail
 }
 
 /// Dispatches a key to the prompt or to its binding.
-fn press(app: &mut App<'_>, key: ratatui::crossterm::event::KeyEvent) -> LoopControl {
+fn press(app: &mut TuiApp<'_>, key: ratatui::crossterm::event::KeyEvent) -> LoopControl {
     if app.prompt().is_some() {
         if let Some(edit) = keys::edit(key) {
             app.edit(edit);

@@ -10,7 +10,7 @@ use rebound_sim::valkey::{FailoverState, NodeId};
 use rebound_view::{ChangedHost, RunState};
 use textwrap::core::display_width;
 
-use super::text::{Palette, StyledText, Tone};
+use super::text::{Palette, SemanticTextStyle, StyledText};
 
 const FINDING: &str = "!";
 
@@ -48,7 +48,7 @@ enum OverviewPhase {
 
 /// The events that the overview shows, collected during the run.
 #[derive(Clone, Debug, Default)]
-pub struct Overview {
+pub struct RunOverviewBar {
     /// Redirects that clients follow, other than bounces.
     redirects: Vec<Time>,
     bounces: Vec<Time>,
@@ -61,7 +61,7 @@ pub struct Overview {
     nodes: Vec<OverviewPhase>,
 }
 
-impl Overview {
+impl RunOverviewBar {
     /// Collects a record that `now` has just observed.
     pub fn note(&mut self, record: &Record, now: &RunState) {
         if let Event::Client(_, ClientEvent::Hop { bounce, .. }) = record.event {
@@ -190,7 +190,7 @@ impl TimeSpan {
 
 /// Renders the overview of `span`, with marks for `findings` and for the cursor at `here`.
 pub fn line(
-    overview: &Overview,
+    overview: &RunOverviewBar,
     span: TimeSpan,
     findings: impl Iterator<Item = Time>,
     here: Time,
@@ -211,50 +211,71 @@ pub fn line(
         with_marks: vec![false; room],
     };
     for at in findings {
-        cells.mark(at, FINDING, Tone::Bad, MarkShift::Stays);
+        cells.mark(
+            at,
+            FINDING,
+            SemanticTextStyle::Bad,
+            OverviewMarkShift::Stays,
+        );
     }
     let mut before = OverviewPhase::Idle;
     for (at, phase) in &overview.phases {
         if before == OverviewPhase::Idle {
-            cells.mark(*at, "[", Tone::Warning, MarkShift::Left);
+            cells.mark(
+                *at,
+                "[",
+                SemanticTextStyle::Warning,
+                OverviewMarkShift::Left,
+            );
         } else if *phase == OverviewPhase::Idle {
-            cells.mark(*at, "]", Tone::Warning, MarkShift::Right);
+            cells.mark(
+                *at,
+                "]",
+                SemanticTextStyle::Warning,
+                OverviewMarkShift::Right,
+            );
         }
         before = *phase;
     }
     for (at, begins) in &overview.faults {
         if *begins {
-            cells.mark(*at, "x", Tone::Strong, MarkShift::Left)
+            cells.mark(*at, "x", SemanticTextStyle::Strong, OverviewMarkShift::Left)
         } else {
-            cells.mark(*at, "o", Tone::Strong, MarkShift::Right)
+            cells.mark(
+                *at,
+                "o",
+                SemanticTextStyle::Strong,
+                OverviewMarkShift::Right,
+            )
         }
     }
     for at in &overview.promotions {
-        cells.mark(*at, "P", Tone::Good, MarkShift::Right);
+        cells.mark(*at, "P", SemanticTextStyle::Good, OverviewMarkShift::Right);
     }
     if let Some(column) = span.column(here, room) {
-        cells.cells[column] = ("▼", Tone::Selected);
+        cells.cells[column] = ("▼", SemanticTextStyle::Selected);
     }
-    let mut text = StyledText::new(Tone::Faint, from);
+    let mut text = StyledText::new(SemanticTextStyle::Faint, from);
     for (mark, tone) in cells.cells {
         text.push(tone, mark);
     }
-    text.with(Tone::Faint, until).truncate(width, palette)
+    text.with(SemanticTextStyle::Faint, until)
+        .truncate(width, palette)
 }
 
 /// Returns the legend as one line.
 pub fn legend() -> StyledText {
     let each = LEGEND.map(|(mark, what)| format!("{mark} {what}"));
-    StyledText::new(Tone::Faint, each.join("  "))
+    StyledText::new(SemanticTextStyle::Faint, each.join("  "))
 }
 
 /// Returns the character of a column that has no mark.
 fn background(
-    overview: &Overview,
+    overview: &RunOverviewBar,
     span: TimeSpan,
     column: usize,
     width: usize,
-) -> (&'static str, Tone) {
+) -> (&'static str, SemanticTextStyle) {
     let (from, until) = (span.start(column, width), span.start(column + 1, width));
     let within = |times: &[Time]| {
         let before = |until: Time| times.partition_point(|at| *at < until);
@@ -262,21 +283,24 @@ fn background(
     };
     let bars = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
     if let Some(fours) = within(&overview.bounces).checked_ilog(4) {
-        return (bars[(fours as usize).min(bars.len() - 1)], Tone::Bad);
+        return (
+            bars[(fours as usize).min(bars.len() - 1)],
+            SemanticTextStyle::Bad,
+        );
     }
     if within(&overview.redirects) > 0 {
-        return ("→", Tone::Plain);
+        return ("→", SemanticTextStyle::Plain);
     }
     match overview.phase_at(from) {
-        OverviewPhase::Idle => ("·", Tone::Faint),
-        OverviewPhase::Waiting => ("~", Tone::Warning),
-        OverviewPhase::InProgress => ("=", Tone::Warning),
+        OverviewPhase::Idle => ("·", SemanticTextStyle::Faint),
+        OverviewPhase::Waiting => ("~", SemanticTextStyle::Warning),
+        OverviewPhase::InProgress => ("=", SemanticTextStyle::Warning),
     }
 }
 
 /// The direction in which a mark moves if its column is taken.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum MarkShift {
+enum OverviewMarkShift {
     Stays,
     /// For the start of something.
     Left,
@@ -287,20 +311,28 @@ enum MarkShift {
 /// The columns of the line.
 struct OverviewCells {
     span: TimeSpan,
-    cells: Vec<(&'static str, Tone)>,
+    cells: Vec<(&'static str, SemanticTextStyle)>,
     with_marks: Vec<bool>,
 }
 
 impl OverviewCells {
     /// Places a mark at or near the column of `at`, if there is room.
-    fn mark(&mut self, at: Time, mark: &'static str, tone: Tone, shift: MarkShift) {
+    fn mark(
+        &mut self,
+        at: Time,
+        mark: &'static str,
+        tone: SemanticTextStyle,
+        shift: OverviewMarkShift,
+    ) {
         let Some(column) = self.span.column(at, self.cells.len()) else {
             return;
         };
         let near = (0..=MAX_SHIFT).filter_map(|by| match shift {
-            MarkShift::Stays => (by == 0).then_some(column),
-            MarkShift::Left => column.checked_sub(by),
-            MarkShift::Right => Some(column + by).filter(|column| *column < self.cells.len()),
+            OverviewMarkShift::Stays => (by == 0).then_some(column),
+            OverviewMarkShift::Left => column.checked_sub(by),
+            OverviewMarkShift::Right => {
+                Some(column + by).filter(|column| *column < self.cells.len())
+            }
         });
         let near: Vec<usize> = near.collect();
         let (cells, with_marks) = (&self.cells, &self.with_marks);

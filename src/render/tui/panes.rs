@@ -8,8 +8,8 @@ use rebound_sim::valkey::NodeId;
 use rebound_view::{ChangedHost, NodeState, RunState};
 use textwrap::core::display_width;
 
-use super::app::App;
-use super::text::{Palette, StyledText, Tone};
+use super::app::TuiApp;
+use super::text::{Palette, SemanticTextStyle, StyledText};
 use crate::render::text::format::{client_totals, count, grouped};
 use crate::render::text::table::TextAlign;
 
@@ -30,7 +30,7 @@ pub enum NodeDetail {
 
 /// Renders the lines of each node.
 pub fn nodes(
-    app: &App<'_>,
+    app: &TuiApp<'_>,
     now: &RunState,
     (detail, width): (NodeDetail, usize),
     palette: Palette,
@@ -46,7 +46,10 @@ pub fn nodes(
         let state = now.node_state(node);
         let changed = now.changed().contains(&ChangedHost::Node(node));
         let name = format!("{}{}", state.node, if changed { "*" } else { "" });
-        let name = StyledText::new(Tone::Strong, TextAlign::Left.pad(&name, indent));
+        let name = StyledText::new(
+            SemanticTextStyle::Strong,
+            TextAlign::Left.pad(&name, indent),
+        );
         match detail {
             NodeDetail::Whole => {
                 full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent, palette)
@@ -62,24 +65,28 @@ pub fn nodes(
 
 fn brief_line(mut text: StyledText, state: &NodeState) -> StyledText {
     let (role, tone) = match (state.up, &state.replica_of) {
-        (false, _) => ("down", Tone::Bad),
-        (true, Some(_)) => ("replica", Tone::Plain),
-        (true, None) => ("primary", Tone::Good),
+        (false, _) => ("down", SemanticTextStyle::Bad),
+        (true, Some(_)) => ("replica", SemanticTextStyle::Plain),
+        (true, None) => ("primary", SemanticTextStyle::Good),
     };
     text.push(tone, role);
     if state.failover != "no-failover" || state.manual_failover {
-        text.push(Tone::Warning, ", failing over");
+        text.push(SemanticTextStyle::Warning, ", failing over");
     }
     if let Some(link) = &state.link {
-        let tone = if link == "up" { Tone::Plain } else { Tone::Bad };
+        let tone = if link == "up" {
+            SemanticTextStyle::Plain
+        } else {
+            SemanticTextStyle::Bad
+        };
         text.push(tone, format!(", link {link}"));
     }
     if !state.faults.is_empty() {
-        text.push(Tone::Bad, ", fault");
+        text.push(SemanticTextStyle::Bad, ", fault");
     }
     if state.postponed > 0 {
         text.push(
-            Tone::Warning,
+            SemanticTextStyle::Warning,
             format!(", {} held", grouped(state.postponed)),
         );
     }
@@ -88,13 +95,13 @@ fn brief_line(mut text: StyledText, state: &NodeState) -> StyledText {
 
 fn full_line(mut text: StyledText, state: &NodeState, roomy: bool) -> StyledText {
     let mut clauses = Vec::new();
-    let mut add = |tone: Tone, words: String| clauses.push((tone, words));
+    let mut add = |tone: SemanticTextStyle, words: String| clauses.push((tone, words));
     if !state.up {
-        add(Tone::Bad, format!("down, was {}", state.role));
+        add(SemanticTextStyle::Bad, format!("down, was {}", state.role));
     } else if let Some(primary) = &state.replica_of {
-        add(Tone::Plain, format!("replica of {primary}"));
+        add(SemanticTextStyle::Plain, format!("replica of {primary}"));
     } else {
-        add(Tone::Good, state.role.clone());
+        add(SemanticTextStyle::Good, state.role.clone());
     }
     if state.failover != "no-failover" {
         let target = state
@@ -102,34 +109,37 @@ fn full_line(mut text: StyledText, state: &NodeState, roomy: bool) -> StyledText
             .as_ref()
             .filter(|target| state.replica_of.as_ref() != Some(target));
         let to = target.map_or(String::new(), |target| format!(" to {target}"));
-        add(Tone::Warning, format!("{}{to}", state.failover));
+        add(
+            SemanticTextStyle::Warning,
+            format!("{}{to}", state.failover),
+        );
     }
     if state.manual_failover {
-        add(Tone::Warning, "manual failover".to_owned());
+        add(SemanticTextStyle::Warning, "manual failover".to_owned());
     }
     match state.link.as_deref() {
-        Some("up") => add(Tone::Plain, "link up".to_owned()),
-        Some(link) => add(Tone::Bad, format!("link {link}")),
+        Some("up") => add(SemanticTextStyle::Plain, "link up".to_owned()),
+        Some(link) => add(SemanticTextStyle::Bad, format!("link {link}")),
         None => {}
     }
     if state.postponed > 0 {
         add(
-            Tone::Warning,
+            SemanticTextStyle::Warning,
             format!("{} postponed", grouped(state.postponed)),
         );
     }
     let cluster = state.cluster.as_ref().map(ToString::to_string);
     if let Some(cluster) = cluster.filter(|cluster| !cluster.is_empty()) {
-        add(Tone::Plain, cluster);
+        add(SemanticTextStyle::Plain, cluster);
     }
     for fault in &state.faults {
         // Drop the explanation after the colon, which is too long for this pane.
         let short = fault.words.split(':').next().unwrap_or_default();
-        add(Tone::Bad, short.to_owned());
+        add(SemanticTextStyle::Bad, short.to_owned());
     }
     if roomy && let Some(replid) = &state.replid {
         add(
-            Tone::Faint,
+            SemanticTextStyle::Faint,
             format!("{replid}, offset {}", grouped(state.offset)),
         );
     }
@@ -144,7 +154,7 @@ fn full_line(mut text: StyledText, state: &NodeState, roomy: bool) -> StyledText
 
 /// Renders the followed client, and a one-line summary of the others.
 pub fn clients(
-    app: &App<'_>,
+    app: &TuiApp<'_>,
     now: &RunState,
     width: usize,
     palette: Palette,
@@ -155,11 +165,21 @@ pub fn clients(
         let state = now.client_state(client);
         let changed = now.changed().contains(&ChangedHost::Client(client));
         let bounces = state.open.iter().any(|open| open.bounces > 0);
-        let tone = if bounces { Tone::Bad } else { Tone::Plain };
+        let tone = if bounces {
+            SemanticTextStyle::Bad
+        } else {
+            SemanticTextStyle::Plain
+        };
         let mark = if changed { "*" } else { "" };
-        let text = StyledText::new(Tone::Strong, format!("{}{mark}  ", state.client))
-            .with(tone, state.to_string())
-            .with(Tone::Faint, format!("; {}", client_totals(&state)));
+        let text = StyledText::new(
+            SemanticTextStyle::Strong,
+            format!("{}{mark}  ", state.client),
+        )
+        .with(tone, state.to_string())
+        .with(
+            SemanticTextStyle::Faint,
+            format!("; {}", client_totals(&state)),
+        );
         let mut followed = text.wrap(width, 2, palette);
         followed.truncate(MAX_LINES);
         lines.extend(followed);
@@ -170,8 +190,8 @@ pub fn clients(
     for client in others.clone() {
         if now.changed().contains(&ChangedHost::Client(client)) {
             let state = now.client_state(client);
-            let text = StyledText::new(Tone::Strong, format!("{}*  ", state.client))
-                .with(Tone::Plain, state.to_string());
+            let text = StyledText::new(SemanticTextStyle::Strong, format!("{}*  ", state.client))
+                .with(SemanticTextStyle::Plain, state.to_string());
             lines.push(text.truncate(width, palette));
         }
     }
@@ -194,16 +214,22 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
         *places.entry(position).or_default() += 1;
     }
     if all == 0 {
-        return StyledText::new(Tone::Faint, "no other client");
+        return StyledText::new(SemanticTextStyle::Faint, "no other client");
     }
-    let mut text = StyledText::new(Tone::Plain, format!("{} others: ", grouped(all)));
+    let mut text = StyledText::new(
+        SemanticTextStyle::Plain,
+        format!("{} others: ", grouped(all)),
+    );
     if bounced > 0 {
-        text.push(Tone::Bad, format!("{} bouncing, ", grouped(bounced)));
+        text.push(
+            SemanticTextStyle::Bad,
+            format!("{} bouncing, ", grouped(bounced)),
+        );
     }
-    text.push(Tone::Plain, count(open, "command") + " open, ");
+    text.push(SemanticTextStyle::Plain, count(open, "command") + " open, ");
     let places: Vec<_> = places
         .into_iter()
         .map(|(position, n)| format!("{} {position}", grouped(n)))
         .collect();
-    text.with(Tone::Plain, places.join(", "))
+    text.with(SemanticTextStyle::Plain, places.join(", "))
 }

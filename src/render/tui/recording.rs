@@ -7,14 +7,14 @@ use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::{Finding, RunReport};
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{Role, ServerEvent};
 use rebound_view::{RunState, Story, StoryFilter, StoryLine};
 
 use super::cursor::{CursorPosition, SeekDirection};
 use super::findings::LocatedFinding;
-use super::overview::{Overview, TimeSpan};
+use super::overview::{RunOverviewBar, TimeSpan};
 use crate::exit::Failure;
 use rebound_batch::verify::RunSpec;
 
@@ -38,7 +38,7 @@ pub struct RecordingWindow {
 
 /// The records of a run, or of a window of it.
 pub struct Recording<'a> {
-    names: Names<'a>,
+    names: DisplayNames<'a>,
     clients: u32,
     report: RunReport,
     store: RecordStore,
@@ -50,7 +50,7 @@ pub struct Recording<'a> {
 
 /// A story line with its position in the recording.
 #[derive(Clone, Debug)]
-pub struct PlacedLine {
+pub struct PositionedStoryLine {
     /// The position just after the record that the line describes.
     pub position: CursorPosition,
     pub line: StoryLine,
@@ -86,7 +86,7 @@ impl<'a> Recording<'a> {
             role_changes: Vec::new(),
             before: 0,
             dropped: 0,
-            overview: Overview::default(),
+            overview: RunOverviewBar::default(),
         };
         let report = case.run(&mut store)?;
         if store.checkpoints.is_empty() {
@@ -116,7 +116,7 @@ impl<'a> Recording<'a> {
     }
 
     /// Returns the names of the hosts.
-    pub fn names(&self) -> Names<'a> {
+    pub fn names(&self) -> DisplayNames<'a> {
         self.names
     }
 
@@ -185,7 +185,7 @@ impl<'a> Recording<'a> {
     }
 
     /// Returns the events for the overview.
-    pub fn overview(&self) -> &Overview {
+    pub fn overview(&self) -> &RunOverviewBar {
         &self.store.overview
     }
 
@@ -238,28 +238,29 @@ impl<'a> Recording<'a> {
     }
 
     /// Returns the condensed story, with the commands of `client`.
-    pub fn story(&self, client: Option<ClientId>) -> Vec<PlacedLine> {
+    pub fn story(&self, client: Option<ClientId>) -> Vec<PositionedStoryLine> {
         let mut run = self.store.checkpoints[0].clone();
         let mut story = Story::default();
         let filter = StoryFilter::story(client.into_iter().collect());
-        let mut placed: Vec<PlacedLine> = Vec::new();
-        let add = |lines: Vec<StoryLine>, placed: &mut Vec<PlacedLine>, now: CursorPosition| {
-            let at = self.record_at(now).map(|record| record.at.nanos());
-            let last = lines.len().saturating_sub(1);
-            for (number, line) in lines.into_iter().enumerate() {
-                let after = placed
-                    .last()
-                    .map_or(CursorPosition(0), |placed| placed.position);
-                let position = if number == last && at == Some(line.at_ns) {
-                    now
-                } else {
-                    // The line was deferred, so it describes an earlier record.
-                    self.first_at(line.at_ns, after, client).unwrap_or(now)
-                };
-                let position = position.max(after);
-                placed.push(PlacedLine { position, line });
-            }
-        };
+        let mut placed: Vec<PositionedStoryLine> = Vec::new();
+        let add =
+            |lines: Vec<StoryLine>, placed: &mut Vec<PositionedStoryLine>, now: CursorPosition| {
+                let at = self.record_at(now).map(|record| record.at.nanos());
+                let last = lines.len().saturating_sub(1);
+                for (number, line) in lines.into_iter().enumerate() {
+                    let after = placed
+                        .last()
+                        .map_or(CursorPosition(0), |placed| placed.position);
+                    let position = if number == last && at == Some(line.at_ns) {
+                        now
+                    } else {
+                        // The line was deferred, so it describes an earlier record.
+                        self.first_at(line.at_ns, after, client).unwrap_or(now)
+                    };
+                    let position = position.max(after);
+                    placed.push(PositionedStoryLine { position, line });
+                }
+            };
         for (position, record) in self.records().iter().enumerate() {
             run.observe(record);
             let lines = story.render(&run, record, &filter);
@@ -275,7 +276,7 @@ impl<'a> Recording<'a> {
                 .at_time(Time(line.at_ns))
                 .min(CursorPosition(self.records().len()));
             let before = placed.partition_point(|placed| placed.position < position);
-            placed.insert(before, PlacedLine { position, line });
+            placed.insert(before, PositionedStoryLine { position, line });
         }
         placed
     }
@@ -429,7 +430,7 @@ struct RecordStore {
     role_changes: Vec<CursorPosition>,
     before: u64,
     dropped: u64,
-    overview: Overview,
+    overview: RunOverviewBar,
 }
 
 impl Sink for RecordStore {

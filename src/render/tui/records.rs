@@ -3,19 +3,19 @@
 use ratatui::text::Line;
 use rebound_view::StoryLine;
 
-use super::app::{App, ListMode};
+use super::app::{RecordPaneMode, TuiApp};
 use super::cursor::CursorPosition;
 use super::panes::{MAX_LINES, ROOMY_WIDTH};
-use super::text::{Palette, StyledText, Tone};
+use super::text::{Palette, SemanticTextStyle, StyledText};
 use crate::render::text::format::instant;
 use crate::render::text::table::TextAlign;
 
 /// Returns the pane's title.
-pub fn title(app: &App<'_>) -> String {
+pub fn title(app: &TuiApp<'_>) -> String {
     match (app.list_mode(), app.followed()) {
-        (ListMode::Everything, _) => "Records (• in the story)".to_owned(),
-        (ListMode::Story, None) => "Story".to_owned(),
-        (ListMode::Story, Some(client)) => {
+        (RecordPaneMode::Everything, _) => "Records (• in the story)".to_owned(),
+        (RecordPaneMode::Story, None) => "Story".to_owned(),
+        (RecordPaneMode::Story, Some(client)) => {
             format!("Story of {}", app.recording().names().client(client))
         }
     }
@@ -32,17 +32,25 @@ struct RecordRow {
 }
 
 /// Renders the pane.
-pub fn story(app: &App<'_>, width: usize, height: usize, palette: Palette) -> Vec<Line<'static>> {
+pub fn story(
+    app: &TuiApp<'_>,
+    width: usize,
+    height: usize,
+    palette: Palette,
+) -> Vec<Line<'static>> {
     let (rows, here) = match app.list_mode() {
-        ListMode::Everything => records_around(app, height),
-        ListMode::Story => story_around(app, height),
+        RecordPaneMode::Everything => records_around(app, height),
+        RecordPaneMode::Story => story_around(app, height),
     };
     let lines: Vec<Vec<Line<'static>>> = rows
         .iter()
         .map(|row| row_lines(app, row, width, palette))
         .collect();
     if app.position() == CursorPosition(0) {
-        let start = StyledText::new(Tone::Selected, "▶ before the first of these records");
+        let start = StyledText::new(
+            SemanticTextStyle::Selected,
+            "▶ before the first of these records",
+        );
         let mut all = vec![start.truncate(width, palette)];
         all.extend(lines.into_iter().flatten());
         all.truncate(height);
@@ -59,7 +67,7 @@ pub fn story(app: &App<'_>, width: usize, height: usize, palette: Palette) -> Ve
     all.into_iter().skip(skip).take(height).collect()
 }
 
-fn records_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
+fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     let recording = app.recording();
     let CursorPosition(now) = app.position();
     let from = now.saturating_sub(height + 1);
@@ -90,7 +98,7 @@ fn records_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     (rows.collect(), (now - from).saturating_sub(1))
 }
 
-fn story_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
+fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     let story = app.story();
     let passed = story.partition_point(|line| line.position <= app.position());
     let from = passed.saturating_sub(height + 1);
@@ -112,7 +120,12 @@ fn story_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     (rows.collect(), (passed - from).saturating_sub(1))
 }
 
-fn row_lines(app: &App<'_>, row: &RecordRow, width: usize, palette: Palette) -> Vec<Line<'static>> {
+fn row_lines(
+    app: &TuiApp<'_>,
+    row: &RecordRow,
+    width: usize,
+    palette: Palette,
+) -> Vec<Line<'static>> {
     let who = if width < ROOMY_WIDTH {
         format!("{} ", row.line.who)
     } else {
@@ -120,15 +133,15 @@ fn row_lines(app: &App<'_>, row: &RecordRow, width: usize, palette: Palette) -> 
         TextAlign::Left.pad(&row.line.who, widest) + "  "
     };
     let words = match (row.here, row.line.bounce, row.in_story) {
-        (true, ..) => Tone::Selected,
-        (false, true, _) => Tone::Bad,
-        (false, false, true) => Tone::Plain,
-        (false, false, false) => Tone::Faint,
+        (true, ..) => SemanticTextStyle::Selected,
+        (false, true, _) => SemanticTextStyle::Bad,
+        (false, false, true) => SemanticTextStyle::Plain,
+        (false, false, false) => SemanticTextStyle::Faint,
     };
     let (strong, faint) = if row.here {
-        (Tone::Selected, Tone::Selected)
+        (SemanticTextStyle::Selected, SemanticTextStyle::Selected)
     } else {
-        (Tone::Strong, Tone::Faint)
+        (SemanticTextStyle::Strong, SemanticTextStyle::Faint)
     };
     let text = StyledText::new(strong, format!("{} ", row.mark))
         .with(faint, format!("{:>9} ", instant(row.line.at_ns)))

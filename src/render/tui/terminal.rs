@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const SIGNAL_GRACE: Duration = Duration::from_millis(500);
 
 /// The terminal in raw mode on the alternate screen. Dropping it restores the terminal.
-pub struct Screen {
+pub struct RawTerminalScreen {
     terminal: Terminal<CrosstermBackend<Stdout>>,
     /// The latest signal, or zero.
     signal: Arc<AtomicUsize>,
@@ -68,12 +68,12 @@ pub fn check() -> Result<(), Failure> {
     Ok(())
 }
 
-impl Screen {
+impl RawTerminalScreen {
     /// Switches to raw mode and the alternate screen.
     ///
     /// # Errors
     /// Fails if signal handlers cannot be installed or the terminal refuses.
-    pub fn enter() -> Result<Screen, Failure> {
+    pub fn enter() -> Result<RawTerminalScreen, Failure> {
         let signal = Arc::new(AtomicUsize::new(0));
         for wanted in [SIGTERM, SIGHUP, SIGINT] {
             let number = usize::try_from(wanted).unwrap_or_default();
@@ -94,7 +94,7 @@ impl Screen {
             .and_then(|()| execute!(stdout(), EnterAlternateScreen))
             .and_then(|()| Terminal::new(CrosstermBackend::new(stdout())));
         match taken {
-            Ok(terminal) => Ok(Screen { terminal, signal }),
+            Ok(terminal) => Ok(RawTerminalScreen { terminal, signal }),
             Err(error) => {
                 restore();
                 Err(cannot("use the terminal", &error))
@@ -150,7 +150,7 @@ impl Screen {
     }
 }
 
-impl Drop for Screen {
+impl Drop for RawTerminalScreen {
     fn drop(&mut self) {
         restore();
     }
@@ -207,7 +207,7 @@ mod tests {
     #[ignore = "needs a terminal, and panics"]
     fn panics() {
         if check().is_ok() {
-            let _screen = Screen::enter().expect("a terminal");
+            let _screen = RawTerminalScreen::enter().expect("a terminal");
             panic!("in the middle of drawing");
         }
     }

@@ -6,7 +6,7 @@ use textwrap::core::display_width;
 
 /// The semantic style of a piece of text.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Tone {
+pub enum SemanticTextStyle {
     /// The terminal's default.
     Plain,
     /// Names and key facts.
@@ -31,7 +31,7 @@ pub struct Palette {
 }
 
 impl Palette {
-    pub fn style(self, tone: Tone) -> Style {
+    pub fn style(self, tone: SemanticTextStyle) -> Style {
         let plain = Style::default();
         let colour = |style: Style, colour| {
             if self.coloured {
@@ -41,35 +41,35 @@ impl Palette {
             }
         };
         match tone {
-            Tone::Plain => plain,
-            Tone::Strong => plain.add_modifier(Modifier::BOLD),
-            Tone::Good => colour(plain, Color::Green),
-            Tone::Bad => colour(plain.add_modifier(Modifier::BOLD), Color::Red),
-            Tone::Warning => colour(plain, Color::Yellow),
-            Tone::Faint => plain.add_modifier(Modifier::DIM),
-            Tone::Selected => plain.add_modifier(Modifier::REVERSED),
+            SemanticTextStyle::Plain => plain,
+            SemanticTextStyle::Strong => plain.add_modifier(Modifier::BOLD),
+            SemanticTextStyle::Good => colour(plain, Color::Green),
+            SemanticTextStyle::Bad => colour(plain.add_modifier(Modifier::BOLD), Color::Red),
+            SemanticTextStyle::Warning => colour(plain, Color::Yellow),
+            SemanticTextStyle::Faint => plain.add_modifier(Modifier::DIM),
+            SemanticTextStyle::Selected => plain.add_modifier(Modifier::REVERSED),
         }
     }
 }
 
 /// A sequence of text pieces, each with its tone.
 #[derive(Clone, Debug, Default)]
-pub struct StyledText(Vec<(Tone, String)>);
+pub struct StyledText(Vec<(SemanticTextStyle, String)>);
 
 impl StyledText {
     /// Creates a text of one piece.
-    pub fn new(tone: Tone, piece: impl Into<String>) -> StyledText {
+    pub fn new(tone: SemanticTextStyle, piece: impl Into<String>) -> StyledText {
         StyledText(vec![(tone, piece.into())])
     }
 
     /// Returns the text with a piece appended.
-    pub fn with(mut self, tone: Tone, piece: impl Into<String>) -> StyledText {
+    pub fn with(mut self, tone: SemanticTextStyle, piece: impl Into<String>) -> StyledText {
         self.0.push((tone, piece.into()));
         self
     }
 
     /// Appends a piece.
-    pub fn push(&mut self, tone: Tone, piece: impl Into<String>) {
+    pub fn push(&mut self, tone: SemanticTextStyle, piece: impl Into<String>) {
         self.0.push((tone, piece.into()));
     }
 
@@ -170,9 +170,9 @@ mod tests {
     #[test]
     fn text_is_broken_between_words() {
         let text = StyledText::default()
-            .with(Tone::Strong, "old  ")
-            .with(Tone::Plain, "replica of new, ")
-            .with(Tone::Bad, "link down");
+            .with(SemanticTextStyle::Strong, "old  ")
+            .with(SemanticTextStyle::Plain, "replica of new, ")
+            .with(SemanticTextStyle::Bad, "link down");
         assert_eq!(
             texts(&text.wrap(16, 5, BARE)),
             ["old  replica of ", "     new, link ", "     down"]
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_long_word_is_broken_anywhere() {
-        let text = StyledText::default().with(Tone::Plain, "abcdefghijkl xy");
+        let text = StyledText::default().with(SemanticTextStyle::Plain, "abcdefghijkl xy");
         assert_eq!(
             texts(&text.wrap(5, 1, BARE)),
             ["abcde", " fghi", " jkl ", " xy"]
@@ -197,19 +197,23 @@ mod tests {
     #[test]
     fn truncated_text_ends_in_an_ellipsis() {
         let text = StyledText::default()
-            .with(Tone::Plain, "ab")
-            .with(Tone::Bad, "cdef");
+            .with(SemanticTextStyle::Plain, "ab")
+            .with(SemanticTextStyle::Bad, "cdef");
         assert_eq!(text.truncate(6, BARE).to_string(), "abcdef");
         assert_eq!(text.truncate(5, BARE).to_string(), "abcd…");
         assert_eq!(text.truncate(2, BARE).to_string(), "a…");
-        let wide = StyledText::default().with(Tone::Plain, "日本語");
+        let wide = StyledText::default().with(SemanticTextStyle::Plain, "日本語");
         assert_eq!(wide.truncate(5, BARE).to_string(), "日本…");
         assert_eq!(wide.truncate(4, BARE).to_string(), "日…");
     }
 
     #[test]
     fn without_colours_there_are_none() {
-        for tone in [Tone::Good, Tone::Bad, Tone::Warning] {
+        for tone in [
+            SemanticTextStyle::Good,
+            SemanticTextStyle::Bad,
+            SemanticTextStyle::Warning,
+        ] {
             assert_eq!(BARE.style(tone).fg, None);
             assert!(Palette { coloured: true }.style(tone).fg.is_some());
         }

@@ -6,12 +6,12 @@ use ratatui::text::Line;
 use ratatui::widgets::Paragraph;
 use textwrap::core::display_width;
 
-use super::app::{App, Overlay};
+use super::app::{TuiApp, TuiOverlay};
 use super::keys::KEYS;
 use super::layout::{self, MIN_SIZE, PaneHeights};
 use super::overview::{self, LEGEND};
 use super::panes::{self, NodeDetail};
-use super::text::{Palette, StyledText, Tone};
+use super::text::{Palette, SemanticTextStyle, StyledText};
 use super::{findings, footer, records};
 
 /// The minimum height at which the overview is shown.
@@ -27,14 +27,14 @@ const HELP_ENTRY_WIDTH: usize = 40;
 const HELP_KEY_WIDTH: usize = 8;
 
 /// Draws one frame.
-pub fn draw(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>) {
+pub fn draw(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>) {
     let area = frame.area();
     if area.width < MIN_SIZE.0 || area.height < MIN_SIZE.1 {
         let words = format!(
             "This terminal is {} by {}; rebound tui needs {} by {}. q quits.",
             area.width, area.height, MIN_SIZE.0, MIN_SIZE.1
         );
-        let text = StyledText::new(Tone::Plain, words);
+        let text = StyledText::new(SemanticTextStyle::Plain, words);
         show(
             frame,
             area,
@@ -43,8 +43,8 @@ pub fn draw(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>) {
         return;
     }
     match app.overlay() {
-        Some(Overlay::Help(down)) => help(frame, area, down, palette),
-        Some(Overlay::Findings(chosen)) => findings_overlay(app, chosen, palette, frame, area),
+        Some(TuiOverlay::Help(down)) => help(frame, area, down, palette),
+        Some(TuiOverlay::Findings(chosen)) => findings_overlay(app, chosen, palette, frame, area),
         None => {
             let area = draw_overview(app, palette, frame, area);
             draw_panes(app, palette, frame, area);
@@ -53,7 +53,7 @@ pub fn draw(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>) {
 }
 
 /// Draws the overview if there is room, and returns the remaining area.
-fn draw_overview(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) -> Rect {
+fn draw_overview(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) -> Rect {
     if area.height < MIN_OVERVIEW_HEIGHT {
         return area;
     }
@@ -87,7 +87,7 @@ fn draw_overview(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: R
 
 /// Draws the overlay for choosing a finding.
 fn findings_overlay(
-    app: &App<'_>,
+    app: &TuiApp<'_>,
     chosen: usize,
     palette: Palette,
     frame: &mut Frame<'_>,
@@ -100,11 +100,11 @@ fn findings_overlay(
     lines.extend(findings::shown(rows, chosen, room));
     lines.resize(room + 1, Line::default());
     let keys = "↓ ↑ choose, Enter goes there, Esc goes back";
-    lines.push(StyledText::new(Tone::Selected, keys).truncate(width, palette));
+    lines.push(StyledText::new(SemanticTextStyle::Selected, keys).truncate(width, palette));
     show(frame, area, lines);
 }
 
-fn draw_panes(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) {
+fn draw_panes(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) {
     let now = app.recording().run_at(app.position());
     let side = usize::from(layout::side(area));
     let mut nodes = panes::nodes(app, &now, (NodeDetail::Whole, side), palette);
@@ -187,7 +187,9 @@ fn nodes_shown(
     lines.truncate(room);
     if shown < count && lines.len() < room {
         let words = format!("… {} more: ] and [ show other nodes", count - shown);
-        lines.push(StyledText::new(Tone::Warning, words).truncate(pane.width.into(), palette));
+        lines.push(
+            StyledText::new(SemanticTextStyle::Warning, words).truncate(pane.width.into(), palette),
+        );
     }
     lines
 }
@@ -204,9 +206,9 @@ fn title(frame: &mut Frame<'_>, pane: Rect, words: &str, palette: Palette) {
 /// Renders a horizontal rule with a title.
 fn rule(words: &str, width: usize, palette: Palette) -> Line<'static> {
     let rule = "─".repeat(width.saturating_sub(display_width(words) + 4));
-    StyledText::new(Tone::Faint, "── ")
-        .with(Tone::Strong, words)
-        .with(Tone::Faint, format!(" {rule}"))
+    StyledText::new(SemanticTextStyle::Faint, "── ")
+        .with(SemanticTextStyle::Strong, words)
+        .with(SemanticTextStyle::Faint, format!(" {rule}"))
         .truncate(width, palette)
 }
 
@@ -225,9 +227,12 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
     let row = |row: usize| {
         let mut text = StyledText::default();
         for (left, what) in entries.iter().skip(row).step_by(height) {
-            text.push(Tone::Strong, format!("{left:>HELP_KEY_WIDTH$}  "));
             text.push(
-                Tone::Plain,
+                SemanticTextStyle::Strong,
+                format!("{left:>HELP_KEY_WIDTH$}  "),
+            );
+            text.push(
+                SemanticTextStyle::Plain,
                 format!("{what:<0$}", HELP_ENTRY_WIDTH - HELP_KEY_WIDTH - 2),
             );
         }
@@ -240,7 +245,7 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
     };
     let skip = down.min(height.saturating_sub(room));
     let mut lines: Vec<_> = (skip..height).take(room).map(row).collect();
-    lines.push(StyledText::new(Tone::Selected, more).truncate(width, palette));
+    lines.push(StyledText::new(SemanticTextStyle::Selected, more).truncate(width, palette));
     show(frame, area, lines);
 }
 

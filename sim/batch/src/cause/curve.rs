@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use rebound_engine::{RecordedChoice, Time};
 
 use super::report::{CurvePoint, differ_significantly};
-use super::variations::{Variation, VariationRunner};
+use super::variations::{RunVariation, VariationRunner};
 use crate::error::Error;
 
 /// The event budget for all continuations: about three seconds on two cores.
@@ -17,7 +17,7 @@ const EVEN_POINTS: usize = 8;
 const MAX_POINTS: usize = 40;
 
 #[derive(Default)]
-pub(super) struct Curve {
+pub(super) struct ReproductionCurve {
     /// The number of continuations per branch point.
     pub futures: u64,
     /// The number of other seeds, out of `futures`, that reproduce the finding.
@@ -29,7 +29,7 @@ pub(super) struct Curve {
 }
 
 /// An interval in which the share changes significantly.
-pub(super) struct Jump<'d> {
+pub(super) struct ReproductionJump<'d> {
     pub from: Time,
     pub until: Time,
     pub before: u64,
@@ -37,26 +37,26 @@ pub(super) struct Jump<'d> {
     pub choices: Vec<&'d RecordedChoice>,
 }
 
-impl Curve {
+impl ReproductionCurve {
     /// Samples the curve of a run that has `events` events and its finding at `found_at`.
     pub fn sample(
         variations: &VariationRunner,
         decided: &[RecordedChoice],
         found_at: Time,
         events: u64,
-    ) -> Result<Curve, Error> {
+    ) -> Result<ReproductionCurve, Error> {
         let mut times: Vec<Time> = decided.iter().map(|choice| choice.at).collect();
         times.retain(|at| *at < found_at);
         times.push(found_at);
         times.dedup();
         let affordable = EVENT_BUDGET / (events.max(1) * MAX_POINTS as u64);
-        let mut curve = Curve {
+        let mut curve = ReproductionCurve {
             futures: affordable.clamp(4, 16),
             times,
-            ..Curve::default()
+            ..ReproductionCurve::default()
         };
         let others =
-            (1..=curve.futures).map(|n| Variation::Seed(variations.case.seed.wrapping_add(n)));
+            (1..=curve.futures).map(|n| RunVariation::Seed(variations.case.seed.wrapping_add(n)));
         let others = variations.try_all(others.collect())?;
         curve.seeds = others.into_iter().filter(|alike| *alike).count() as u64;
         let last = curve.times.len() - 1;
@@ -82,7 +82,7 @@ impl Curve {
         indices.dedup();
         let futures = indices.iter().flat_map(|index| {
             let at = self.times[*index];
-            (0..self.futures).map(move |number| Variation::Continuation(at, number))
+            (0..self.futures).map(move |number| RunVariation::Continuation(at, number))
         });
         let shown = variations.try_all(futures.collect())?;
         for (index, shown) in indices.iter().zip(shown.chunks(self.futures as usize)) {
@@ -107,14 +107,14 @@ impl Curve {
     }
 
     /// Returns the jumps in order of time, each with the random choices made during it.
-    pub fn decisive_jumps<'d>(&self, decided: &'d [RecordedChoice]) -> Vec<Jump<'d>> {
+    pub fn decisive_jumps<'d>(&self, decided: &'d [RecordedChoice]) -> Vec<ReproductionJump<'d>> {
         let between = |from: Time, until: Time| {
             let choices = decided.iter();
             choices.filter(move |choice| choice.at >= from && choice.at < until)
         };
         let turns = self.jumps().map(|(one, other)| {
             let (from, until) = (self.times[one.0], self.times[other.0]);
-            Jump {
+            ReproductionJump {
                 from,
                 until,
                 before: one.1,
@@ -129,7 +129,7 @@ impl Curve {
             .then(|| {
                 let mut choices: Vec<&RecordedChoice> = between(Time::ZERO, Time(1)).collect();
                 choices.sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
-                Jump {
+                ReproductionJump {
                     from: Time::ZERO,
                     until: Time::ZERO,
                     before: self.seeds,

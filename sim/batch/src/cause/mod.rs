@@ -23,8 +23,8 @@ use crate::error::Error;
 use crate::shrink::{describe_step, select_finding};
 use crate::summary;
 use crate::verify::RunSpec;
-use curve::{Curve, Jump};
-use variations::{Variation, VariationRunner};
+use curve::{ReproductionCurve, ReproductionJump};
+use variations::{RunVariation, VariationRunner};
 
 #[doc(hidden)]
 pub use crate::compat::cause::*;
@@ -50,8 +50,8 @@ pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<C
         threads,
     };
     let curve = match variations.given {
-        Some(_) => Curve::default(),
-        None => Curve::sample(&variations, &decided, found_at, report.events)?,
+        Some(_) => ReproductionCurve::default(),
+        None => ReproductionCurve::sample(&variations, &decided, found_at, report.events)?,
     };
     let story = summary::story(case, finding)?;
     let turns = curve.decisive_jumps(&decided);
@@ -80,7 +80,7 @@ pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<C
 /// Ablates the choices of a jump, and attaches the story lines that lead up to it.
 fn analyse_jump(
     variations: &VariationRunner,
-    jump: &Jump<'_>,
+    jump: &ReproductionJump<'_>,
     story: &[StoryLine],
 ) -> Result<DecisiveInterval, Error> {
     let choices = jump.choices.iter().copied().take(MAX_ABLATIONS);
@@ -102,7 +102,7 @@ fn ablate_choices<'d>(
     let resets = choices
         .clone()
         .cloned()
-        .map(Variation::ResetChoice)
+        .map(RunVariation::ResetChoice)
         .collect();
     let survives = variations.try_all(resets)?;
     let tried = choices
@@ -125,15 +125,15 @@ fn ablate_steps(
     let written = written.into_iter().flatten().map(describe_step);
     let steps = written
         .enumerate()
-        .map(|(step, words)| (words, Variation::WithoutStep(step)));
+        .map(|(step, words)| (words, RunVariation::WithoutStep(step)));
     let drawn = decided
         .iter()
         .filter(|choice| choice.name.what == "happens");
     let drawn = drawn.map(|choice| {
         let words = describe_choice(&choice.name, choice.answer);
-        (words, Variation::ResetChoice(choice.clone()))
+        (words, RunVariation::ResetChoice(choice.clone()))
     });
-    let (words, left_out): (Vec<String>, Vec<Variation>) = steps.chain(drawn).unzip();
+    let (words, left_out): (Vec<String>, Vec<RunVariation>) = steps.chain(drawn).unzip();
     let survives = variations.try_all(left_out)?;
     let tried = words.into_iter().zip(survives);
     Ok(tried

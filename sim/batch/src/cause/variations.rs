@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use rebound_engine::{Fallback, RecordedChoice, Schedule, Time};
+use rebound_engine::{RecordedChoice, ReplayFallback, Schedule, Time};
 use rebound_sim::results::{FindingSignature, RunReport};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
@@ -13,7 +13,7 @@ use crate::verify::RunSpec;
 
 /// One change to the run.
 #[derive(Clone, Debug)]
-pub(super) enum Variation {
+pub(super) enum RunVariation {
     /// Another seed.
     Seed(u64),
     /// The random continuation with this number, from this instant.
@@ -36,25 +36,25 @@ pub(super) struct VariationRunner<'a> {
 
 impl VariationRunner<'_> {
     /// Runs each variation and returns whether it reproduces the finding.
-    pub(super) fn try_all(&self, variations: Vec<Variation>) -> Result<Vec<bool>, Error> {
-        let runner = || Runner::new(Arc::clone(&self.case.plan), self.case.behaviour);
-        let reproduces = |runner: &mut Runner, variation| {
+    pub(super) fn try_all(&self, variations: Vec<RunVariation>) -> Result<Vec<bool>, Error> {
+        let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.behaviour);
+        let reproduces = |runner: &mut ScenarioRunner, variation| {
             let report = self.run(runner, &variation);
             Ok(self.wanted.find(&report).is_some())
         };
         Pool::new(self.threads, ResultOrder::OfJobs).results(variations, runner, reproduces)
     }
 
-    fn run(&self, runner: &mut Runner, variation: &Variation) -> RunReport {
+    fn run(&self, runner: &mut ScenarioRunner, variation: &RunVariation) -> RunReport {
         match variation {
-            Variation::Seed(seed) => runner.run(*seed, &mut NoTrace),
-            Variation::Continuation(at, number) => {
+            RunVariation::Seed(seed) => runner.run(*seed, &mut NoTrace),
+            RunVariation::Continuation(at, number) => {
                 runner.run_reseeded(self.case.seed, (*at, *number), &mut NoTrace)
             }
-            Variation::ResetChoice(choice) => match &self.given {
+            RunVariation::ResetChoice(choice) => match &self.given {
                 None => {
                     let calm = [(choice.name.clone(), choice.calm)].into_iter().collect();
-                    runner.follow_or(self.case.seed, &calm, Fallback::Seeded, &mut NoTrace)
+                    runner.follow_or(self.case.seed, &calm, ReplayFallback::Seeded, &mut NoTrace)
                 }
                 Some(given) => {
                     let mut others = given.clone();
@@ -62,10 +62,10 @@ impl VariationRunner<'_> {
                     runner.follow(self.case.seed, &others, &mut NoTrace)
                 }
             },
-            Variation::WithoutStep(step) => {
+            RunVariation::WithoutStep(step) => {
                 let mut plan = (*self.case.plan).clone();
                 plan.timeline.remove(*step);
-                let mut other = Runner::new(Arc::new(plan), self.case.behaviour);
+                let mut other = ScenarioRunner::new(Arc::new(plan), self.case.behaviour);
                 match &self.given {
                     None => other.run(self.case.seed, &mut NoTrace),
                     Some(given) => other.follow(self.case.seed, given, &mut NoTrace),

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckItem, CheckOutcome, RunReport, Verdict};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
-use super::execute::TaskResult;
+use super::execute::CheckTaskResult;
 use super::file::{RegressionEntry, RegressionFile};
-use super::tasks::{CheckTask, TaskSubject};
+use super::tasks::{CheckTask, CheckTaskSubject};
 use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::pool::{Pool, ResultOrder};
@@ -30,7 +30,7 @@ pub(super) fn bless(
     file: &Path,
     old: &[RegressionEntry],
     items: &[CheckTask],
-    judged: &mut [TaskResult],
+    judged: &mut [CheckTaskResult],
     threads: usize,
 ) -> Result<Vec<CheckItem>, Error> {
     let runs = judged.iter().filter_map(|judged| judged.run.as_ref());
@@ -45,7 +45,7 @@ pub(super) fn bless(
     }
     RegressionFile::write(file, new)?;
     let mut blessed = Vec::new();
-    for TaskResult { item, .. } in judged.iter_mut().take(old.len()) {
+    for CheckTaskResult { item, .. } in judged.iter_mut().take(old.len()) {
         if item.outcome != CheckOutcome::Passed {
             blessed.push(item.clone());
             item.outcome = CheckOutcome::Passed;
@@ -64,13 +64,13 @@ fn bless_entry(
 ) -> Result<RegressionEntry, Error> {
     let mut entry = old.blessed(run);
     let stored = entry.schedule.take();
-    let (&TaskSubject::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
+    let (&CheckTaskSubject::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
         return Ok(entry);
     };
     let expected = entry.regression();
     entry.schedule = catch_run_panic(&item.plan, item.behaviour, seed, || {
-        let mut runner = Runner::new(Arc::clone(&item.plan), item.behaviour);
-        let reproduces = |runner: &mut Runner, schedule: &Schedule| {
+        let mut runner = ScenarioRunner::new(Arc::clone(&item.plan), item.behaviour);
+        let reproduces = |runner: &mut ScenarioRunner, schedule: &Schedule| {
             expected.judge(&runner.follow(seed, schedule, &mut NoTrace)) != CheckOutcome::Failed
         };
         let mut candidates = stored.into_iter().chain([Schedule::default()]);

@@ -10,7 +10,7 @@ use rebound_sim::results::{
 };
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use super::file::RegressionEntry;
 use super::tasks::CheckTask;
@@ -20,7 +20,7 @@ use crate::verify::mismatch;
 
 /// The result of a check task.
 #[derive(Clone, Debug)]
-pub struct TaskResult {
+pub struct CheckTaskResult {
     /// The entry for the report.
     pub item: CheckItem,
     /// The seed to replay if the result is not as expected.
@@ -30,11 +30,11 @@ pub struct TaskResult {
 }
 
 impl CheckTask {
-    fn runner(&self) -> Runner {
-        Runner::new(Arc::clone(&self.plan), self.behaviour)
+    fn runner(&self) -> ScenarioRunner {
+        ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour)
     }
 
-    fn run(&self, runner: &mut Runner, seed: u64) -> Result<RunReport, Error> {
+    fn run(&self, runner: &mut ScenarioRunner, seed: u64) -> Result<RunReport, Error> {
         catch_run_panic(&self.plan, self.behaviour, seed, || {
             runner.run(seed, &mut NoTrace)
         })
@@ -66,7 +66,7 @@ impl CheckTask {
         seed: u64,
         entry: &RegressionEntry,
         file: &Path,
-    ) -> Result<TaskResult, Error> {
+    ) -> Result<CheckTaskResult, Error> {
         let regression = entry.regression();
         let fails = |run: &RunReport| regression.judge(run) == CheckOutcome::Failed;
         let mut run = self.run_twice(seed, None)?;
@@ -102,7 +102,7 @@ impl CheckTask {
             note: Some(regression.note.clone()).filter(|note| !note.is_empty()),
             replay,
         };
-        Ok(TaskResult {
+        Ok(CheckTaskResult {
             item,
             // The seed without the schedule would replay a different run.
             seed: (!by_schedule).then_some(seed),
@@ -118,7 +118,7 @@ impl CheckTask {
         &self,
         expectation: &Expectation,
         seeds: u64,
-    ) -> Result<TaskResult, Error> {
+    ) -> Result<CheckTaskResult, Error> {
         let mut tally = ExpectationTally::new(expectation);
         let mut runner = self.runner();
         for seed in 0..seeds {
@@ -137,7 +137,7 @@ impl CheckTask {
             note: None,
             replay: self.replay(outcome, culprit.or(Some(0))),
         };
-        Ok(TaskResult {
+        Ok(CheckTaskResult {
             item,
             seed: culprit,
             run: None,

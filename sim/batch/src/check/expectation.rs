@@ -234,7 +234,7 @@ impl<'a> ExpectationTally<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rebound_sim::results::{Bounces, ClientCounts, CommandCounts, Hops, MODEL};
+    use rebound_sim::results::{BounceCounts, ClientCounts, CommandCounts, MODEL, RedirectCounts};
     use std::collections::BTreeMap;
 
     fn run(verdict: Verdict, max_chain: u64, checks: &[CheckId]) -> RunReport {
@@ -258,11 +258,11 @@ mod tests {
             virtual_ns: 0,
             clients: ClientCounts::default(),
             commands: CommandCounts::default(),
-            hops: Hops {
+            hops: RedirectCounts {
                 max_chain,
-                ..Hops::default()
+                ..RedirectCounts::default()
             },
-            bounces: Bounces::default(),
+            bounces: BounceCounts::default(),
             errors: BTreeMap::new(),
             connections_opened: 0,
             writes: rebound_sim::results::WriteCounts::default(),

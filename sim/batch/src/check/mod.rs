@@ -15,15 +15,15 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::error::Error;
 use crate::memory_limit;
-use crate::observer::Observer;
+use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder, available_threads};
 use file::RegressionEntry;
 
-pub use execute::TaskResult;
+pub use execute::CheckTaskResult;
 pub(crate) use expectation::{ExpectationTally, relax_for};
 pub use file::RegressionFile;
 pub use location::FileLocation;
-pub use tasks::{CheckTask, FileProblem, TaskSubject, regression_file, scenario_files};
+pub use tasks::{CheckTask, CheckTaskSubject, FileProblem, regression_file, scenario_files};
 
 #[doc(hidden)]
 pub use crate::compat::check::*;
@@ -73,7 +73,7 @@ pub struct CheckResults {
     /// The report.
     pub report: CheckReport,
     /// Each task with its result, in the order of the report.
-    pub items: Vec<(CheckTask, TaskResult)>,
+    pub items: Vec<(CheckTask, CheckTaskResult)>,
     /// Items whose entries in `regressions.json` were rewritten, as they were judged before.
     pub blessed: Vec<CheckItem>,
 }
@@ -87,7 +87,7 @@ pub struct CheckError {
     /// Every problem in the files, with its location.
     pub mistakes: Vec<FileProblem>,
     /// The result of every task, if one of them could not be run.
-    pub items: Vec<(CheckTask, Result<TaskResult, Error>)>,
+    pub items: Vec<(CheckTask, Result<CheckTaskResult, Error>)>,
 }
 
 impl<E: Into<Error>> From<E> for CheckError {
@@ -107,7 +107,7 @@ impl<E: Into<Error>> From<E> for CheckError {
 /// check.
 pub fn check(
     options: &CheckOptions,
-    observer: &mut impl Observer<CheckProgress>,
+    observer: &mut impl ProgressListener<CheckProgress>,
 ) -> Result<CheckResults, CheckError> {
     run(options, None, observer)
 }
@@ -122,7 +122,7 @@ pub fn check(
 pub fn check_real_servers(
     options: &CheckOptions,
     servers: &'static Behaviour,
-    observer: &mut impl Observer<CheckProgress>,
+    observer: &mut impl ProgressListener<CheckProgress>,
 ) -> Result<CheckResults, CheckError> {
     run(options, Some(servers), observer)
 }
@@ -130,7 +130,7 @@ pub fn check_real_servers(
 fn run(
     options: &CheckOptions,
     servers: Option<&'static Behaviour>,
-    observer: &mut impl Observer<CheckProgress>,
+    observer: &mut impl ProgressListener<CheckProgress>,
 ) -> Result<CheckResults, CheckError> {
     let file = regression_file(&options.folder);
     let entries = match servers {
@@ -152,7 +152,7 @@ fn run(
             items: items.into_iter().zip(judged).collect(),
         });
     }
-    let mut judged: Vec<TaskResult> = judged.into_iter().flatten().collect();
+    let mut judged: Vec<CheckTaskResult> = judged.into_iter().flatten().collect();
     let blessed = if options.bless && servers.is_none() {
         bless::bless(&file, &entries, &items, &mut judged, threads)?
     } else {
@@ -178,19 +178,19 @@ fn judge_all(
     entries: &[RegressionEntry],
     file: &Path,
     threads: usize,
-    observer: &mut impl Observer<CheckProgress>,
-) -> Result<Vec<Result<TaskResult, Error>>, Error> {
+    observer: &mut impl ProgressListener<CheckProgress>,
+) -> Result<Vec<Result<CheckTaskResult, Error>>, Error> {
     // Errors count as results, so that one broken task does not stop the others.
     let judge = |(): &mut (), (index, item): (usize, &CheckTask)| {
         Ok::<_, Error>(match &item.what {
-            TaskSubject::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
-            TaskSubject::Expectation(index, seeds) => {
+            CheckTaskSubject::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
+            CheckTaskSubject::Expectation(index, seeds) => {
                 item.judge_expectation(&item.plan.expect[*index], *seeds)
             }
         })
     };
     let mut reported = 0;
-    let tick = |judged: &[Result<TaskResult, Error>]| {
+    let tick = |judged: &[Result<CheckTaskResult, Error>]| {
         let new = judged[reported..].iter().flatten().map(|one| &one.item);
         let failed = new.filter(|item| item.outcome == CheckOutcome::Failed);
         reported = judged.len();

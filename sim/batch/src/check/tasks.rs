@@ -20,7 +20,7 @@ pub struct CheckTask {
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
     /// The entry or expectation to check.
-    pub what: TaskSubject,
+    pub what: CheckTaskSubject,
     /// The place that declares it.
     pub location: FileLocation,
 }
@@ -28,7 +28,7 @@ pub struct CheckTask {
 impl CheckTask {
     /// Makes the item run on `servers`, if there are real ones. Returns whether it applies at all.
     pub(super) fn retarget(&mut self, servers: Option<&'static Behaviour>) -> bool {
-        let (Some(servers), TaskSubject::Expectation(index, _)) = (servers, &self.what) else {
+        let (Some(servers), CheckTaskSubject::Expectation(index, _)) = (servers, &self.what) else {
             return self.plan.needs_real_servers().is_none();
         };
         let for_any = self.plan.written["expect"][*index]["behaviours"].is_null();
@@ -40,7 +40,7 @@ impl CheckTask {
 
 /// The subject of a check task.
 #[derive(Clone, Debug)]
-pub enum TaskSubject {
+pub enum CheckTaskSubject {
     /// A seed of the regression file.
     Seed(u64, Regression),
     /// The index of an expectation in the plan, and the number of seeds to run, counting from 0.
@@ -58,12 +58,12 @@ pub struct FileProblem {
 
 /// The problems found so far.
 #[derive(Default)]
-struct Problems {
+struct FileProblems {
     first: Option<Error>,
     mistakes: Vec<FileProblem>,
 }
 
-impl Problems {
+impl FileProblems {
     /// Records a problem once, even if its scenario is read twice.
     fn note(&mut self, location: FileLocation, error: Error) {
         let mistake = FileProblem {
@@ -122,7 +122,7 @@ pub fn discover(
     seeds: u64,
     regressions: &[Regression],
 ) -> Result<Vec<CheckTask>, CheckError> {
-    let mut problems = Problems::default();
+    let mut problems = FileProblems::default();
     let files = scenario_files(folder).unwrap_or_else(|failure| {
         problems.note(FileLocation::of(folder), failure);
         Vec::new()
@@ -142,13 +142,13 @@ pub fn discover(
 }
 
 /// The position of an entry in the regression file.
-struct EntryPosition<'a> {
+struct RegressionEntryPosition<'a> {
     file: &'a Path,
     json: Option<&'a str>,
     number: usize,
 }
 
-impl EntryPosition<'_> {
+impl RegressionEntryPosition<'_> {
     fn location(&self) -> FileLocation {
         FileLocation::inside(self.file, self.json, &self.path())
     }
@@ -173,13 +173,13 @@ fn regression_tasks(
     folder: &Path,
     regressions: &[Regression],
     files: &[PathBuf],
-    problems: &mut Problems,
+    problems: &mut FileProblems,
 ) -> Vec<CheckTask> {
     let file = regression_file(folder);
     let json = std::fs::read_to_string(&file).ok();
     let mut items = Vec::new();
     for (number, regression) in regressions.iter().enumerate() {
-        let entry = EntryPosition {
+        let entry = RegressionEntryPosition {
             file: &file,
             json: json.as_deref(),
             number,
@@ -208,7 +208,7 @@ fn regression_tasks(
             items.push(CheckTask {
                 plan,
                 behaviour,
-                what: TaskSubject::Seed(seed, regression.clone()),
+                what: CheckTaskSubject::Seed(seed, regression.clone()),
                 location: entry.location(),
             });
         }
@@ -217,7 +217,7 @@ fn regression_tasks(
 }
 
 /// Returns a task for each expectation and behaviour of the scenario at `path`.
-fn expectation_tasks(path: &Path, seeds: u64, problems: &mut Problems) -> Vec<CheckTask> {
+fn expectation_tasks(path: &Path, seeds: u64, problems: &mut FileProblems) -> Vec<CheckTask> {
     let Some(plan) = problems.take(load_scenario(path)) else {
         return Vec::new();
     };
@@ -228,7 +228,7 @@ fn expectation_tasks(path: &Path, seeds: u64, problems: &mut Problems) -> Vec<Ch
         items.extend(expectation.behaviours.iter().map(|behaviour| CheckTask {
             plan: Arc::clone(&plan),
             behaviour,
-            what: TaskSubject::Expectation(number, seeds),
+            what: CheckTaskSubject::Expectation(number, seeds),
             location: location.clone(),
         }));
     }

@@ -3,10 +3,10 @@
 use serde::Serialize;
 use xxhash_rust::xxh3::Xxh3Default;
 
-use super::origin::Origin;
+use super::origin::CheckpointBuildInfo;
 
 /// Returns the checksum of `content`. Format version 4 has no origin.
-pub(super) fn of_value(origin: Option<&Origin>, content: &impl Serialize) -> String {
+pub(super) fn of_value(origin: Option<&CheckpointBuildInfo>, content: &impl Serialize) -> String {
     digest(origin, &compact(content))
 }
 
@@ -14,14 +14,14 @@ pub(super) fn of_value(origin: Option<&Origin>, content: &impl Serialize) -> Str
 ///
 /// This differs from [`of_value`] for a file that was written before a field was added to the
 /// content's type.
-pub(super) fn of_text(origin: Option<&Origin>, text: &str) -> Option<String> {
+pub(super) fn of_text(origin: Option<&CheckpointBuildInfo>, text: &str) -> Option<String> {
     let text = strip_whitespace(text);
     // The content is the last field.
     let (_, rest) = text.split_once(r#","content":"#)?;
     Some(digest(origin, rest.strip_suffix('}')?.as_bytes()))
 }
 
-fn digest(origin: Option<&Origin>, content: &[u8]) -> String {
+fn digest(origin: Option<&CheckpointBuildInfo>, content: &[u8]) -> String {
     let mut hasher = Xxh3Default::new();
     if let Some(origin) = origin {
         hasher.update(&compact(origin));
@@ -58,7 +58,7 @@ mod tests {
         let content = json!({"path": "a \"b\" c\\", "seeds": [1, 20]});
         let file = json!({"checksum": "", "content": content});
         let text = serde_json::to_string_pretty(&file).expect("JSON");
-        let origin = Origin::current();
+        let origin = CheckpointBuildInfo::current();
         let checksum = Some(of_value(Some(&origin), &content));
         assert_eq!(of_text(Some(&origin), &text), checksum);
         assert_ne!(of_text(None, &text), checksum);

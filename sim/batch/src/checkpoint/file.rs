@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::checksum;
-use super::origin::Origin;
+use super::origin::CheckpointBuildInfo;
 use crate::error::Error;
 use crate::files::{self, FileError};
 use crate::seeds::Seeds;
@@ -20,7 +20,7 @@ const VERSION: &str = "5";
 const MAX_QUOTED: usize = 160;
 
 /// The state of one kind of job, as its checkpoints store it.
-pub(crate) trait SavedWork: Serialize + DeserializeOwned {
+pub(crate) trait CheckpointedJobState: Serialize + DeserializeOwned {
     /// The `schema` field without its version.
     const KIND: &str;
     /// The kind of job, for messages.
@@ -56,11 +56,11 @@ pub(crate) trait SavedWork: Serialize + DeserializeOwned {
 pub(crate) struct Checkpoint<T> {
     /// The file that error messages name. For merged checkpoints it is the first.
     pub file: CheckpointFile,
-    pub origin: Origin,
+    pub origin: CheckpointBuildInfo,
     pub state: T,
 }
 
-impl<T: SavedWork> Checkpoint<T> {
+impl<T: CheckpointedJobState> Checkpoint<T> {
     /// Writes the checkpoint to `path`, with its origin unchanged.
     pub fn write(&self, path: &Path) -> Result<(), FileError> {
         write(path, &self.origin, &self.state)
@@ -71,21 +71,22 @@ impl<T: SavedWork> Checkpoint<T> {
 #[derive(Serialize)]
 struct CheckpointEnvelope<'a, T> {
     schema: String,
-    origin: &'a Origin,
+    origin: &'a CheckpointBuildInfo,
     checksum: String,
     content: &'a T,
 }
 
 /// The fields of a checkpoint that can be read before its version is known.
 #[derive(Deserialize)]
-pub(crate) struct Header {
+#[serde(rename = "Header")]
+pub(crate) struct CheckpointHeader {
     schema: String,
-    origin: Option<Origin>,
+    origin: Option<CheckpointBuildInfo>,
     #[serde(default)]
     checksum: String,
 }
 
-impl Header {
+impl CheckpointHeader {
     /// Returns the schema without its version.
     pub fn kind(&self) -> &str {
         self.schema.split('/').next().unwrap_or_default()
@@ -93,7 +94,8 @@ impl Header {
 }
 
 #[derive(Deserialize)]
-struct Body<T> {
+#[serde(rename = "Body")]
+struct CheckpointBody<T> {
     content: T,
 }
 
@@ -101,9 +103,9 @@ struct Body<T> {
 ///
 /// # Errors
 /// A message that names the file.
-pub(super) fn write<T: SavedWork>(
+pub(super) fn write<T: CheckpointedJobState>(
     path: &Path,
-    origin: &Origin,
+    origin: &CheckpointBuildInfo,
     content: &T,
 ) -> Result<(), FileError> {
     let envelope = CheckpointEnvelope {
@@ -155,7 +157,7 @@ impl CheckpointFile {
     ///
     /// # Errors
     /// If the file holds something else or is damaged.
-    pub fn load<T: SavedWork>(self) -> Result<Checkpoint<T>, Error> {
+    pub fn load<T: CheckpointedJobState>(self) -> Result<Checkpoint<T>, Error> {
         let (origin, state) = self.read::<T>()?;
         state.check_totals(&self)?;
         Ok(Checkpoint {
@@ -169,7 +171,11 @@ impl CheckpointFile {
     ///
     /// # Errors
     /// If the file is damaged, or belongs to another origin or job.
-    pub(super) fn read_matching<T: SavedWork>(&self, origin: &Origin, job: &T) -> Result<T, Error> {
+    pub(super) fn read_matching<T: CheckpointedJobState>(
+        &self,
+        origin: &CheckpointBuildInfo,
+        job: &T,
+    ) -> Result<T, Error> {
         let (theirs, state) = self.read::<T>()?;
         self.check_origin(&theirs, origin)?;
         state.check_same_job(job, self)?;
@@ -177,25 +183,25 @@ impl CheckpointFile {
         Ok(state)
     }
 
-    fn read<T: SavedWork>(&self) -> Result<(Origin, T), Error> {
+    fn read<T: CheckpointedJobState>(&self) -> Result<(CheckpointBuildInfo, T), Error> {
         let expected = format!("the checkpoint of a {}", T::JOB);
-        let header: Header = files::read_json(&self.path, &expected)?;
+        let header: CheckpointHeader = files::read_json(&self.path, &expected)?;
         let version = header.schema.strip_prefix(T::KIND);
         let version = version.and_then(|rest| rest.strip_prefix('/'));
         let origin = match (version, &header.origin) {
             (Some(VERSION), Some(origin)) => origin.clone(),
             (Some(VERSION), None) => return Err(self.refusal("it has no field \"origin\"")),
-            (Some("4"), _) => Origin::of_release("5b112ed"),
+            (Some("4"), _) => CheckpointBuildInfo::of_release("5b112ed"),
             (Some("1"), _) => {
                 let content = self.read_version_1(&expected)?;
-                return Ok((Origin::of_release("d236899"), content));
+                return Ok((CheckpointBuildInfo::of_release("d236899"), content));
             }
             (_, _) => {
                 let ours = format!("not {}/{VERSION}, /4 or /1", T::KIND);
                 return Err(self.mismatch("schema", &header.schema, &ours));
             }
         };
-        let Body { content } = files::read_json(&self.path, &expected)?;
+        let CheckpointBody { content } = files::read_json(&self.path, &expected)?;
         let covered = (version == Some(VERSION)).then_some(&origin);
         if checksum::of_value(covered, &content) != header.checksum
             && checksum::of_text(covered, &files::read_text(&self.path)?) != Some(header.checksum)
@@ -208,7 +214,7 @@ impl CheckpointFile {
     }
 
     /// Version 1 has no envelope and no checksum.
-    fn read_version_1<T: SavedWork>(&self, expected: &str) -> Result<T, Error> {
+    fn read_version_1<T: CheckpointedJobState>(&self, expected: &str) -> Result<T, Error> {
         let mut fields: Map<String, Value> = files::read_json(&self.path, expected)?;
         for obsolete in ["schema", "model", "wall_ns", "witness"] {
             fields.remove(obsolete);
@@ -232,7 +238,11 @@ impl CheckpointFile {
     ///
     /// # Errors
     /// If the origins differ.
-    fn check_origin(&self, theirs: &Origin, ours: &Origin) -> Result<(), Error> {
+    fn check_origin(
+        &self,
+        theirs: &CheckpointBuildInfo,
+        ours: &CheckpointBuildInfo,
+    ) -> Result<(), Error> {
         if theirs == ours {
             return Ok(());
         }

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use super::file::{Checkpoint, CheckpointFile, SavedWork};
+use super::file::{Checkpoint, CheckpointFile, CheckpointedJobState};
 use crate::error::Error;
 use crate::seeds::Seeds;
 
-impl<T: SavedWork> Checkpoint<T> {
+impl<T: CheckpointedJobState> Checkpoint<T> {
     /// Reads the finished checkpoints at `paths`, of which there must be at least one, and sums them.
     ///
     /// # Errors
@@ -28,7 +28,7 @@ impl<T: SavedWork> Checkpoint<T> {
 ///
 /// # Errors
 /// If a shard is unfinished, two overlap, or one is missing.
-fn covered_seeds<T: SavedWork>(mut shards: Vec<(&PathBuf, &T)>) -> Result<Seeds, Error> {
+fn covered_seeds<T: CheckpointedJobState>(mut shards: Vec<(&PathBuf, &T)>) -> Result<Seeds, Error> {
     shards.sort_by_key(|(_, shard)| shard.seeds().0.start);
     for (path, shard) in &shards {
         let (seeds, done) = (shard.seeds(), shard.finished_count());

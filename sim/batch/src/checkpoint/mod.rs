@@ -1,6 +1,6 @@
 //! Checkpoints for `--resume`, `merge` and `report`.
 //!
-//! Sweeps and comparisons share this mechanism. Each supplies its state as a [`SavedWork`].
+//! Sweeps and comparisons share this mechanism. Each supplies its state as a [`CheckpointedJobState`].
 
 mod checksum;
 mod file;
@@ -9,6 +9,6 @@ mod origin;
 mod scenario;
 mod writer;
 
-pub(crate) use file::{Checkpoint, CheckpointFile, Header, SavedWork};
+pub(crate) use file::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
 pub use scenario::ScenarioRef;
 pub(crate) use writer::Checkpointer;

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 /// skipped when it is absent, because checksums cover the serialized form.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Origin {
+#[serde(rename = "Origin")]
+pub(crate) struct CheckpointBuildInfo {
     /// The model version.
     pub model: String,
     /// The release, for model version 1 only: two releases with different traces both used it.
@@ -19,25 +20,25 @@ pub(crate) struct Origin {
     release: Option<String>,
 }
 
-impl Origin {
+impl CheckpointBuildInfo {
     /// Returns the origin of the runs that this program executes.
-    pub fn current() -> Origin {
-        Origin {
+    pub fn current() -> CheckpointBuildInfo {
+        CheckpointBuildInfo {
             model: MODEL.to_owned(),
             release: None,
         }
     }
 
     /// Returns the origin of checkpoints from a release that did not record one.
-    pub(super) fn of_release(commit: &str) -> Origin {
-        Origin {
+    pub(super) fn of_release(commit: &str) -> CheckpointBuildInfo {
+        CheckpointBuildInfo {
             model: "1".to_owned(),
             release: Some(commit.to_owned()),
         }
     }
 }
 
-impl fmt::Display for Origin {
+impl fmt::Display for CheckpointBuildInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "model version {}", self.model)?;
         match &self.release {

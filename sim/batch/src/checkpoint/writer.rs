@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::file::{self, CheckpointFile, SavedWork};
-use super::origin::Origin;
+use super::file::{self, CheckpointFile, CheckpointedJobState};
+use super::origin::CheckpointBuildInfo;
 use crate::error::Error;
 use crate::files::{self, FileError};
-use crate::observer::Observer;
+use crate::observer::ProgressListener;
 
 /// The shortest interval between two writes.
 const SAVE_INTERVAL: Duration = Duration::from_secs(2);
@@ -25,7 +25,7 @@ pub(crate) struct Checkpointer<T> {
     next_save: Instant,
 }
 
-impl<T: SavedWork> Checkpointer<T> {
+impl<T: CheckpointedJobState> Checkpointer<T> {
     /// Starts from the empty `state`, and adds the results in the file at `path` if it exists.
     ///
     /// # Errors
@@ -35,7 +35,7 @@ impl<T: SavedWork> Checkpointer<T> {
         let file = path.map(|path| CheckpointFile::to_resume(path, T::JOB));
         // A device such as /dev/null holds no checkpoint, whatever can be read from it.
         if let Some(file) = file.as_ref().filter(|file| file.path.is_file()) {
-            let saved = file.read_matching(&Origin::current(), &state)?;
+            let saved = file.read_matching(&CheckpointBuildInfo::current(), &state)?;
             state.resume(saved, file)?;
         }
         Ok(Checkpointer {
@@ -46,7 +46,7 @@ impl<T: SavedWork> Checkpointer<T> {
         })
     }
 
-    pub fn save_if_due<P>(&mut self, observer: &mut impl Observer<P>) {
+    pub fn save_if_due<P>(&mut self, observer: &mut impl ProgressListener<P>) {
         if self.file.is_some() && Instant::now() >= self.next_save {
             self.save(observer);
         }
@@ -54,10 +54,10 @@ impl<T: SavedWork> Checkpointer<T> {
 
     /// Writes the checkpoint. If that fails, the old file stays and the job continues, with one
     /// warning for each series of failures.
-    pub fn save<P>(&mut self, observer: &mut impl Observer<P>) {
+    pub fn save<P>(&mut self, observer: &mut impl ProgressListener<P>) {
         let Some(file) = &self.file else { return };
         let began = Instant::now();
-        let failure = file::write(&file.path, &Origin::current(), &self.state).err();
+        let failure = file::write(&file.path, &CheckpointBuildInfo::current(), &self.state).err();
         self.next_save = Instant::now() + SAVE_INTERVAL.max(began.elapsed() * SAVE_COST_FACTOR);
         if let (Some(failure), None) = (&failure, &self.failure) {
             observer.warn(&format!("{failure}; the {} continues", T::JOB));

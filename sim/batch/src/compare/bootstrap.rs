@@ -5,7 +5,7 @@
 //! the same digits on every machine.
 
 use super::report::MeanDifference;
-use rebound_engine::Chooser;
+use rebound_engine::RandomChooser;
 
 /// The number of bootstrap resamples.
 pub(crate) const RESAMPLES: usize = 1_000;
@@ -24,7 +24,7 @@ pub(super) fn intervals(differences: &[Vec<i64>]) -> Vec<MeanDifference> {
     if count == 0 {
         return Vec::new();
     }
-    let mut chooser = Chooser::default();
+    let mut chooser = RandomChooser::default();
     let stream = chooser.stream("compare/bootstrap");
     chooser.reset(0);
     let mut sums = vec![Vec::with_capacity(RESAMPLES); differences.len()];

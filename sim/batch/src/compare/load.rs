@@ -9,7 +9,7 @@ pub(super) const INTERVAL: Duration = Duration::millis(10);
 
 /// The peak request counts of a run.
 #[derive(Debug, Default)]
-pub(super) struct LoadTally {
+pub(super) struct PeakLoadTally {
     /// For each node, the window of its latest request and the number of requests in it.
     latest: Vec<(u64, u64)>,
     busiest: u64,
@@ -18,7 +18,7 @@ pub(super) struct LoadTally {
     rush: u64,
 }
 
-impl LoadTally {
+impl PeakLoadTally {
     /// Counts a client request that reached `node`.
     pub(super) fn request(&mut self, node: NodeId, now: Time) {
         let index = usize::from(node.0);
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn requests_are_counted_by_node_and_interval() {
-        let mut load = LoadTally::default();
+        let mut load = PeakLoadTally::default();
         let at = |ms| Time::ZERO + Duration::millis(ms);
         for ms in [0, 1, 9, 10, 19] {
             load.request(NodeId(1), at(ms));
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn a_rush_follows_a_release() {
-        let mut load = LoadTally::default();
+        let mut load = PeakLoadTally::default();
         let at = |ms| Time::ZERO + Duration::millis(ms);
         load.request(NodeId(0), at(100));
         load.released(at(105));

@@ -1,18 +1,20 @@
 //! The metrics of a run, and the trace sink that computes them.
 
-use super::hand_over::HandOvers;
-use super::load::LoadTally;
-use super::postponed::Postponed;
+use super::hand_over::HandOverTracker;
+use super::load::PeakLoadTally;
+use super::postponed::PostponedCommandTracker;
 use super::series::SeriesTally;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::check::StaleReadDetector;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
-use rebound_sim::results::{CheckId, GroupTally, Resyncs, RunReport, ServiceKind, Verdict};
+use rebound_sim::results::{
+    CheckId, ClientGroupTally, ReadOrWrite, ResyncCounts, RunReport, Verdict,
+};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{GateVerdict, NodeId, ServerEvent};
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use std::sync::Arc;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
@@ -167,10 +169,10 @@ impl Metric {
 #[derive(Debug)]
 pub struct MetricsSink {
     plan: Arc<Plan>,
-    postponed: Postponed,
-    hand_overs: HandOvers,
+    postponed: PostponedCommandTracker,
+    hand_overs: HandOverTracker,
     series: SeriesTally,
-    load: LoadTally,
+    load: PeakLoadTally,
     freshness: StaleReadDetector,
     stale_reads: u64,
 }
@@ -180,19 +182,19 @@ impl MetricsSink {
     pub fn new(plan: &Arc<Plan>) -> MetricsSink {
         MetricsSink {
             plan: Arc::clone(plan),
-            postponed: Postponed::default(),
-            hand_overs: HandOvers::default(),
+            postponed: PostponedCommandTracker::default(),
+            hand_overs: HandOverTracker::default(),
             series: SeriesTally::default(),
-            load: LoadTally::default(),
+            load: PeakLoadTally::default(),
             freshness: StaleReadDetector::new(plan),
             stale_reads: 0,
         }
     }
 
     /// Returns the metrics. `report` must be that of the latest run of `runner`.
-    pub fn finish(mut self, report: &RunReport, runner: &Runner) -> RunMetrics {
+    pub fn finish(mut self, report: &RunReport, runner: &ScenarioRunner) -> RunMetrics {
         let end = Time(report.virtual_ns);
-        let outages = ServiceKind::ALL.map(|kind| runner.outages(kind).collect::<Vec<u64>>());
+        let outages = ReadOrWrite::ALL.map(|kind| runner.outages(kind).collect::<Vec<u64>>());
         let worst = |kind| outages[kind as usize].iter().copied().max().unwrap_or(0);
         let found = |check: CheckId| {
             let total = report.findings_total.get(check.name());
@@ -210,8 +212,8 @@ impl MetricsSink {
             Metric::Failed => report.commands.failed,
             Metric::Unfinished => report.commands.unfinished,
             Metric::HandOver => hand_over.as_nanos(),
-            Metric::ReadOutage => worst(ServiceKind::Read),
-            Metric::WriteOutage => worst(ServiceKind::Write),
+            Metric::ReadOutage => worst(ReadOrWrite::Read),
+            Metric::WriteOutage => worst(ReadOrWrite::Write),
             Metric::Postponed => postponed,
             Metric::LongestPostponement => longest_postponement.as_nanos(),
             Metric::LostWrites => report.writes.lost,
@@ -221,7 +223,7 @@ impl MetricsSink {
             Metric::StaleReads => self.stale_reads,
             Metric::StaleReadRuns => u64::from(self.stale_reads > 0),
             Metric::DuplicateWrites => report.writes.duplicated,
-            Metric::FullResyncs => report.resyncs.values().map(Resyncs::full).sum(),
+            Metric::FullResyncs => report.resyncs.values().map(ResyncCounts::full).sum(),
             Metric::PartialResyncs => report.resyncs.values().map(|node| node.partial).sum(),
             Metric::Connections => report.connections_opened,
             Metric::BusiestNode => self.load.busiest(),
@@ -321,7 +323,7 @@ impl Sink for MetricsSink {
 pub struct RunMetrics {
     values: [u64; Metric::ALL.len()],
     outages: [Vec<u64>; 2],
-    groups: Vec<GroupTally>,
+    groups: Vec<ClientGroupTally>,
     series: SeriesTally,
 }
 
@@ -332,7 +334,7 @@ impl RunMetrics {
     }
 
     /// Returns the application-level results of each client group.
-    pub fn groups(&self) -> &[GroupTally] {
+    pub fn groups(&self) -> &[ClientGroupTally] {
         &self.groups
     }
 
@@ -342,7 +344,7 @@ impl RunMetrics {
     }
 
     /// Returns each client's longest outage of `kind`, in nanoseconds.
-    pub(crate) fn outages(&self, kind: ServiceKind) -> &[u64] {
+    pub(crate) fn outages(&self, kind: ReadOrWrite) -> &[u64] {
         &self.outages[kind as usize]
     }
 }

@@ -24,7 +24,8 @@ pub use findings::CheckFindings;
 pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
 
 pub use report::{
-    BehaviourColumn, CompareReport, IntervalMethod, MeanDifference, ScenarioComparison, Spread,
+    BehaviourColumn, CompareReport, DistributionSummary, IntervalMethod, MeanDifference,
+    ScenarioComparison,
 };
 pub use run::{
     CompareOptions, CompareOutcome, CompareProgress, CompareResult, check_behaviours, compare,

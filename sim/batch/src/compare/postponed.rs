@@ -15,13 +15,13 @@ struct PostponedCommand {
 
 /// The postponed commands of a run.
 #[derive(Debug, Default)]
-pub(super) struct Postponed {
+pub(super) struct PostponedCommandTracker {
     held: Vec<PostponedCommand>,
     count: u64,
     longest: Duration,
 }
 
-impl Postponed {
+impl PostponedCommandTracker {
     /// Records that `node` postponed a command of `peer`.
     pub(super) fn postponed(&mut self, node: NodeId, peer: HostId, now: Time) {
         self.count += 1;
@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn a_node_releases_what_it_holds_and_nothing_else() {
-        let mut postponed = Postponed::default();
+        let mut postponed = PostponedCommandTracker::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(B, HostId(8), Time(10));
         postponed.released(A, Time(30), &mut SeriesTally::default());
@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn an_unreleased_command_counts_until_the_end() {
-        let mut postponed = Postponed::default();
+        let mut postponed = PostponedCommandTracker::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(A, HostId(8), Time(20));
         postponed.peer_gone(A, HostId(7), Time(15), &mut SeriesTally::default());

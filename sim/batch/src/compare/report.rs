@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::findings::CheckFindings;
 use super::series::BinnedActivity;
-use rebound_sim::results::{GroupReport, SeedList, SeedSpan, StepSummary, Verdicts};
+use rebound_sim::results::{ClientGroupReport, SeedList, SeedSpan, StepSummary, VerdictCounts};
 
 /// The report of a comparison: `rebound compare --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -79,7 +79,7 @@ pub struct BehaviourColumn {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
     /// Runs by verdict.
-    pub verdicts: Verdicts,
+    pub verdicts: VerdictCounts,
     /// The number of runs in which each timeline step took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<StepSummary>,
@@ -88,16 +88,16 @@ pub struct BehaviourColumn {
     #[serde(default)]
     pub findings: BTreeMap<String, CheckFindings>,
     /// The distribution of each metric over the seeds, by name. Times are in nanoseconds.
-    pub figures: BTreeMap<String, Spread>,
+    pub figures: BTreeMap<String, DistributionSummary>,
     /// Each client's longest time without a read served, in nanoseconds, over all clients of all
     /// runs.
-    pub client_read_outages: Spread,
+    pub client_read_outages: DistributionSummary,
     /// Each client's longest time without a write served, in nanoseconds.
-    pub client_write_outages: Spread,
+    pub client_write_outages: DistributionSummary,
     /// The application-level results of each client group over all runs, in the scenario's order.
     /// Missing in reports of earlier releases.
     #[serde(default)]
-    pub groups: Vec<GroupReport>,
+    pub groups: Vec<ClientGroupReport>,
     /// Errors that reached applications in all runs, by code.
     pub errors: BTreeMap<String, u64>,
     /// The flagged seeds.
@@ -116,7 +116,8 @@ pub struct BehaviourColumn {
 /// Summary statistics of a distribution.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Spread {
+#[serde(rename = "Spread")]
+pub struct DistributionSummary {
     /// The mean.
     pub mean: f64,
     /// The median, by nearest rank.
@@ -127,20 +128,20 @@ pub struct Spread {
     pub max: u64,
 }
 
-impl Spread {
-    pub(super) fn of(values: &[u64]) -> Spread {
+impl DistributionSummary {
+    pub(super) fn of(values: &[u64]) -> DistributionSummary {
         let mut counts = BTreeMap::new();
         for value in values {
             *counts.entry(*value).or_insert(0) += 1;
         }
-        Spread::of_counts(&counts)
+        DistributionSummary::of_counts(&counts)
     }
 
     /// Summarises a histogram that maps each value to its count.
-    pub(super) fn of_counts(counts: &BTreeMap<u64, u64>) -> Spread {
+    pub(super) fn of_counts(counts: &BTreeMap<u64, u64>) -> DistributionSummary {
         let total: u64 = counts.values().sum();
         let Some((max, _)) = counts.last_key_value() else {
-            return Spread::default();
+            return DistributionSummary::default();
         };
         let ranked = |percent: u64| {
             let rank = (u128::from(total) * u128::from(percent))
@@ -156,7 +157,7 @@ impl Spread {
         let weighted_values = counts
             .iter()
             .map(|(value, count)| u128::from(*value) * u128::from(*count));
-        Spread {
+        DistributionSummary {
             mean: weighted_values.sum::<u128>() as f64 / total as f64,
             p50: ranked(50),
             p99: ranked(99),
@@ -184,11 +185,11 @@ mod tests {
     #[test]
     fn percentiles_are_nearest_ranks() {
         let values: Vec<u64> = (1..=100).rev().collect();
-        let spread = Spread::of(&values);
+        let spread = DistributionSummary::of(&values);
         assert_eq!((spread.p50, spread.p99, spread.max), (50, 99, 100));
         assert!((spread.mean - 50.5).abs() < 1e-9);
-        let one = Spread::of(&[7]);
+        let one = DistributionSummary::of(&[7]);
         assert_eq!((one.p50, one.p99, one.max), (7, 7, 7));
-        assert_eq!(Spread::of(&[]), Spread::default());
+        assert_eq!(DistributionSummary::of(&[]), DistributionSummary::default());
     }
 }

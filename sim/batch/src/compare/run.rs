@@ -11,12 +11,12 @@ use rebound_sim::valkey::Behaviour;
 
 use super::report::CompareReport;
 use super::state::{SavedComparisons, count_runs};
-use super::work::{CompareWork, Runs};
+use super::work::{ComparisonJobs, Runs};
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
-use crate::observer::Observer;
-use crate::pool::{Collector, JobOutcome, Pool, ResultOrder, available_threads};
+use crate::observer::ProgressListener;
+use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder, available_threads};
 use crate::seeds::Seeds;
 
 /// The options of [`compare`].
@@ -115,7 +115,7 @@ pub fn check_behaviours(behaviours: &[&'static Behaviour]) -> Result<(), Error> 
 /// the model panics. Runs that finished before the error are still saved.
 pub fn compare(
     options: &CompareOptions,
-    observer: &mut impl Observer<CompareProgress>,
+    observer: &mut impl ProgressListener<CompareProgress>,
 ) -> Result<CompareResult, Error> {
     check_behaviours(&options.behaviours)?;
     let of = count_runs(
@@ -151,7 +151,7 @@ pub fn compare(
     })
 }
 
-fn run_scenarios<O: Observer<CompareProgress>>(
+fn run_scenarios<O: ProgressListener<CompareProgress>>(
     options: &CompareOptions,
     collector: &mut CompareCollector<'_, O>,
 ) -> Result<(), Error> {
@@ -166,7 +166,7 @@ fn run_scenarios<O: Observer<CompareProgress>>(
             return Ok(());
         }
         let (worlds, behaviours) = (memory_limit::max_worlds(plan), options.behaviours.len());
-        let work = CompareWork {
+        let work = ComparisonJobs {
             plan,
             behaviours: &options.behaviours,
             keeps_worlds: behaviours <= worlds,
@@ -196,7 +196,7 @@ struct CompareCollector<'a, O> {
     observer: &'a mut O,
 }
 
-impl<O: Observer<CompareProgress>> Collector<Runs> for CompareCollector<'_, O> {
+impl<O: ProgressListener<CompareProgress>> JobResultCollector<Runs> for CompareCollector<'_, O> {
     fn done(&mut self, _: usize, runs: Runs) {
         let scenario = &mut self.checkpointer.state.scenarios[self.scenario];
         scenario.figures.add(self.next_seed, &runs);

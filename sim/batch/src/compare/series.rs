@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use rebound_engine::Time;
-use rebound_sim::results::Bins;
+use rebound_sim::results::TimeBins;
 
 const MAX_BINS: usize = 128;
 
@@ -13,12 +13,12 @@ const MAX_BINS: usize = 128;
 #[serde(rename = "Series", deny_unknown_fields)]
 pub struct SeriesTally {
     /// The time that runs were in progress, in nanoseconds.
-    covered: Bins<MAX_BINS>,
-    redirects: Bins<MAX_BINS>,
-    served: Bins<MAX_BINS>,
-    failed: Bins<MAX_BINS>,
+    covered: TimeBins<MAX_BINS>,
+    redirects: TimeBins<MAX_BINS>,
+    served: TimeBins<MAX_BINS>,
+    failed: TimeBins<MAX_BINS>,
     /// The time that commands were postponed, in nanoseconds.
-    postponed: Bins<MAX_BINS>,
+    postponed: TimeBins<MAX_BINS>,
 }
 
 impl SeriesTally {
@@ -57,7 +57,7 @@ impl SeriesTally {
         let mut covered = self.covered.clone();
         covered.coarsen(exponent);
         let bins = covered.sums().len();
-        let sums = |of: &Bins<MAX_BINS>| {
+        let sums = |of: &TimeBins<MAX_BINS>| {
             let mut of = of.clone();
             of.coarsen(covered.exponent());
             let mut sums = of.sums().to_vec();

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::CompareOptions;
 use super::report::{CompareReport, IntervalMethod};
 use super::table::SavedComparison;
-use crate::checkpoint::{CheckpointFile, SavedWork, ScenarioRef};
+use crate::checkpoint::{CheckpointFile, CheckpointedJobState, ScenarioRef};
 use crate::error::Error;
 use crate::seeds::Seeds;
 
@@ -25,13 +25,14 @@ pub(crate) struct SavedComparisons {
     /// The whole range, if these seeds are one shard of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part_of: Option<Seeds>,
-    pub scenarios: Vec<SavedScenario>,
+    pub scenarios: Vec<SavedScenarioResults>,
 }
 
 /// The results of one scenario. They cover a prefix of the seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct SavedScenario {
+#[serde(rename = "SavedScenario")]
+pub(crate) struct SavedScenarioResults {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
@@ -39,7 +40,7 @@ pub(crate) struct SavedScenario {
     pub figures: SavedComparison,
 }
 
-impl SavedScenario {
+impl SavedScenarioResults {
     /// Returns the scenario that was compared.
     pub fn reference(&self) -> ScenarioRef<'_> {
         ScenarioRef {
@@ -50,7 +51,7 @@ impl SavedScenario {
     }
 }
 
-impl SavedWork for SavedComparisons {
+impl CheckpointedJobState for SavedComparisons {
     const KIND: &str = "rebound.compare-state";
     const JOB: &str = "comparison";
 
@@ -133,7 +134,7 @@ impl SavedWork for SavedComparisons {
 impl SavedComparisons {
     /// Returns the state before the first seed.
     pub fn new(options: &CompareOptions) -> SavedComparisons {
-        let scenarios = options.plans.iter().map(|plan| SavedScenario {
+        let scenarios = options.plans.iter().map(|plan| SavedScenarioResults {
             scenario: plan.name.clone(),
             scenario_path: plan.path.clone(),
             scenario_hash: format!("{:032x}", plan.hash),

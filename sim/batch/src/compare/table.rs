@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 use super::bootstrap::intervals;
 use super::findings::FindingsTally;
 use super::metrics::{Metric, RunMetrics};
-use super::report::{BehaviourColumn, MeanDifference, ScenarioComparison, Spread};
+use super::report::{BehaviourColumn, DistributionSummary, MeanDifference, ScenarioComparison};
 use super::series::SeriesTally;
 use crate::checkpoint::ScenarioRef;
 use rebound_sim::results::{
-    GroupTally, RunReport, SeedList, ServiceKind, StepSummary, Verdict, Verdicts,
+    ClientGroupTally, ReadOrWrite, RunReport, SeedList, StepSummary, Verdict, VerdictCounts,
 };
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -25,13 +25,13 @@ struct BehaviourTally {
     /// A histogram of each client's longest outage, from nanoseconds to the number of clients.
     read_outages: BTreeMap<u64, u64>,
     write_outages: BTreeMap<u64, u64>,
-    verdicts: Verdicts,
+    verdicts: VerdictCounts,
     /// Empty in format version 1, as is `groups`.
     #[serde(default)]
     found: FindingsTally,
     /// The application-level results of each client group.
     #[serde(default)]
-    groups: Vec<GroupTally>,
+    groups: Vec<ClientGroupTally>,
     /// Errors by code in format version 1. Later versions count them in `groups`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     errors: BTreeMap<String, u64>,
@@ -72,7 +72,7 @@ impl BehaviourTally {
         }
         verdicts.add(&later.verdicts);
         found.append(&later.found);
-        GroupTally::merge_all(groups, &later.groups);
+        ClientGroupTally::merge_all(groups, &later.groups);
         for (code, count) in later.errors {
             *errors.entry(code).or_default() += count;
         }
@@ -185,10 +185,10 @@ impl SavedComparison {
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
                 values.push(measures.value(metric));
             }
-            for outage in measures.outages(ServiceKind::Read) {
+            for outage in measures.outages(ReadOrWrite::Read) {
                 *column.read_outages.entry(*outage).or_default() += 1;
             }
-            for outage in measures.outages(ServiceKind::Write) {
+            for outage in measures.outages(ReadOrWrite::Write) {
                 *column.write_outages.entry(*outage).or_default() += 1;
             }
             match report.verdict {
@@ -208,7 +208,7 @@ impl SavedComparison {
             column.found.add(seed, report);
             StepSummary::add_run(&mut column.steps, seed, &report.steps);
             column.series.merge(measures.series());
-            GroupTally::merge_all(&mut column.groups, measures.groups());
+            ClientGroupTally::merge_all(&mut column.groups, measures.groups());
         }
     }
 
@@ -266,7 +266,7 @@ impl SavedComparison {
                 names.zip(&mut differences).collect()
             });
             let figures = self.figures.iter().zip(&column.values);
-            let mut errors = GroupTally::errors_of(&column.groups);
+            let mut errors = ClientGroupTally::errors_of(&column.groups);
             errors.extend(column.errors.clone());
             BehaviourColumn {
                 behaviour: behaviour.name.to_owned(),
@@ -275,11 +275,11 @@ impl SavedComparison {
                 steps: column.steps.clone(),
                 findings: column.found.report(),
                 figures: figures
-                    .map(|(name, values)| (name.clone(), Spread::of(values)))
+                    .map(|(name, values)| (name.clone(), DistributionSummary::of(values)))
                     .collect(),
-                client_read_outages: Spread::of_counts(&column.read_outages),
-                client_write_outages: Spread::of_counts(&column.write_outages),
-                groups: column.groups.iter().map(GroupTally::report).collect(),
+                client_read_outages: DistributionSummary::of_counts(&column.read_outages),
+                client_write_outages: DistributionSummary::of_counts(&column.write_outages),
+                groups: column.groups.iter().map(ClientGroupTally::report).collect(),
                 errors,
                 flagged_seeds: SeedList {
                     count: column.verdicts.flagged,

@@ -7,7 +7,7 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use super::metrics::{MetricsSink, RunMetrics};
 use crate::error::Error;
@@ -21,7 +21,7 @@ pub type Runs = Vec<(RunReport, RunMetrics)>;
 const VERIFY_EVERY: u64 = 64;
 
 /// The jobs of one scenario.
-pub(crate) struct CompareWork<'a> {
+pub(crate) struct ComparisonJobs<'a> {
     pub plan: &'a Arc<Plan>,
     pub behaviours: &'a [&'static Behaviour],
     /// Set if each thread has memory for one world per behaviour. Otherwise every run builds its
@@ -31,24 +31,24 @@ pub(crate) struct CompareWork<'a> {
     pub ran: &'a AtomicU64,
 }
 
-impl CompareWork<'_> {
+impl ComparisonJobs<'_> {
     /// Returns a thread's reusable worlds, one slot per behaviour.
-    pub fn runners(&self) -> Vec<Option<Runner>> {
+    pub fn runners(&self) -> Vec<Option<ScenarioRunner>> {
         let behaviours = self.behaviours.iter();
         behaviours
             .map(|behaviour| self.keeps_worlds.then(|| self.runner(behaviour)))
             .collect()
     }
 
-    fn runner(&self, behaviour: &'static Behaviour) -> Runner {
-        Runner::new(Arc::clone(self.plan), behaviour)
+    fn runner(&self, behaviour: &'static Behaviour) -> ScenarioRunner {
+        ScenarioRunner::new(Arc::clone(self.plan), behaviour)
     }
 
     /// Runs a seed under every behaviour.
     ///
     /// # Errors
     /// If the model panics or the seed is not deterministic.
-    pub fn seed(&self, runners: &mut [Option<Runner>], seed: u64) -> Result<Runs, Error> {
+    pub fn seed(&self, runners: &mut [Option<ScenarioRunner>], seed: u64) -> Result<Runs, Error> {
         let each = runners.iter_mut().zip(self.behaviours);
         each.map(|(retained, behaviour)| {
             let run = match retained {
@@ -65,7 +65,7 @@ impl CompareWork<'_> {
 fn measure_run(
     plan: &Arc<Plan>,
     behaviour: &'static Behaviour,
-    runner: &mut Runner,
+    runner: &mut ScenarioRunner,
     seed: u64,
 ) -> Result<(RunReport, RunMetrics), Error> {
     let (report, measures, again) = catch_run_panic(plan, behaviour, seed, || {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::{Behaviour, Defect};
-use rebound_sim::world::Runner;
+use rebound_sim::valkey::{Behaviour, InjectedDefect};
+use rebound_sim::world::ScenarioRunner;
 
 use super::report::{Mutant, MutantOutcome, ScenarioMutants};
 use crate::check::{ExpectationTally, relax_for};
@@ -43,7 +43,7 @@ impl<'a> UnmodifiedRuns<'a> {
         behaviour: &'static Behaviour,
         seeds: &'a Seeds,
     ) -> Result<UnmodifiedRuns<'a>, Error> {
-        let mut runner = Runner::new(Arc::clone(plan), behaviour);
+        let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
         let mut run =
             |seed| catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace));
         let runs: Vec<RunReport> = seeds.0.clone().map(&mut run).collect::<Result<_, _>>()?;
@@ -80,7 +80,7 @@ impl<'a> UnmodifiedRuns<'a> {
 
     /// Injects `defect` and runs the same seeds, stopping as soon as the expectation is certain to
     /// fail.
-    pub(super) fn try_defect(&self, defect: Defect) -> Mutant {
+    pub(super) fn try_defect(&self, defect: InjectedDefect) -> Mutant {
         let Some(broken) = self.behaviour.broken_by(defect) else {
             return Mutant::plain(defect, MutantOutcome::NotBroken);
         };
@@ -89,7 +89,7 @@ impl<'a> UnmodifiedRuns<'a> {
             seed: seed.map(|seed| seed.to_string()),
             ..Mutant::plain(defect, MutantOutcome::Noticed)
         };
-        let mut runner = Runner::new(Arc::clone(&self.plan), broken);
+        let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), broken);
         let mut tally = ExpectationTally::new(&self.expectation);
         let mut reached = false;
         for (seed, unmodified) in self.seeds.0.clone().zip(&self.runs) {

@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{Behaviour, Defect};
+use rebound_sim::valkey::{Behaviour, InjectedDefect};
 
 use crate::error::Error;
 use crate::memory_limit;
-use crate::observer::Observer;
+use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
 
@@ -33,7 +33,7 @@ pub struct MutateOptions {
     /// The seeds, the same for every mutant.
     pub seeds: Seeds,
     /// The defects, injected one at a time.
-    pub defects: Vec<Defect>,
+    pub defects: Vec<InjectedDefect>,
     /// The number of worker threads.
     pub threads: usize,
 }
@@ -53,14 +53,14 @@ pub struct MutateProgress {
 /// If the unmodified model panics, or the observer stops the job.
 pub fn mutate(
     options: &MutateOptions,
-    observer: &mut impl Observer<MutateProgress>,
+    observer: &mut impl ProgressListener<MutateProgress>,
 ) -> Result<MutateReport, Error> {
     let limits = options
         .plans
         .iter()
         .map(|plan| memory_limit::max_worlds(plan));
     let threads = options.threads.min(limits.min().unwrap_or(1));
-    let mut work = ProgressPool {
+    let mut work = ProgressThreadPool {
         pool: Pool::new(threads, ResultOrder::OfJobs),
         tried: 0,
         of: (options.plans.len() * (1 + options.defects.len())) as u64,
@@ -96,14 +96,14 @@ pub fn mutate(
 }
 
 /// A thread pool that reports progress across several batches of jobs.
-struct ProgressPool<'a, O> {
+struct ProgressThreadPool<'a, O> {
     pool: Pool,
     tried: u64,
     of: u64,
     observer: &'a mut O,
 }
 
-impl<O: Observer<MutateProgress>> ProgressPool<'_, O> {
+impl<O: ProgressListener<MutateProgress>> ProgressThreadPool<'_, O> {
     /// Runs `jobs` and returns their results in order.
     fn run_all<J: Send, T: Send>(
         &mut self,

@@ -1,6 +1,6 @@
 //! The report of mutation testing.
 
-use rebound_sim::valkey::Defect;
+use rebound_sim::valkey::InjectedDefect;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
@@ -102,7 +102,7 @@ impl ScenarioMutants {
 
 impl Mutant {
     /// Returns a result without evidence.
-    pub(super) fn plain(defect: Defect, outcome: MutantOutcome) -> Mutant {
+    pub(super) fn plain(defect: InjectedDefect, outcome: MutantOutcome) -> Mutant {
         Mutant {
             defect: defect.name().to_owned(),
             outcome,

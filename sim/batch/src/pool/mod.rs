@@ -1,7 +1,7 @@
 //! A pool of threads that share a queue of jobs.
 //!
 //! Workers take jobs in order, one at a time. Each worker has its own state, such as a simulated
-//! world. Results go to a [`Collector`] on the thread that called [`Pool::run`]. When a job fails,
+//! world. Results go to a [`JobResultCollector`] on the thread that called [`Pool::run`]. When a job fails,
 //! no new job starts and those in progress finish. Because jobs start in order, the returned error,
 //! that of the first failing job, is the same for any number of threads.
 //!
@@ -9,11 +9,11 @@
 //! use std::ops::ControlFlow;
 //!
 //! use rebound_batch::Error;
-//! use rebound_batch::pool::{Collector, ResultOrder, JobOutcome, Pool};
+//! use rebound_batch::pool::{JobResultCollector, ResultOrder, JobOutcome, Pool};
 //!
 //! struct Squares(Vec<u64>);
 //!
-//! impl Collector<u64> for Squares {
+//! impl JobResultCollector<u64> for Squares {
 //!     fn done(&mut self, _job: usize, square: u64) {
 //!         self.0.push(square);
 //!     }
@@ -43,7 +43,7 @@ use crate::panics::{Panic, catch_panic};
 #[doc(hidden)]
 pub use crate::compat::pool::*;
 
-/// The longest interval between two calls of [`Collector::tick`].
+/// The longest interval between two calls of [`JobResultCollector::tick`].
 const TICK: Duration = Duration::from_millis(100);
 
 /// Returns the number of threads that the machine can run at once.
@@ -81,7 +81,7 @@ impl<T, E> From<Result<T, E>> for JobOutcome<T, E> {
 }
 
 /// A receiver of results, called on the thread that called [`Pool::run`].
-pub trait Collector<T> {
+pub trait JobResultCollector<T> {
     /// Receives the result of the job with the zero-based index `job`.
     fn done(&mut self, job: usize, result: T);
 
@@ -145,7 +145,7 @@ impl Pool {
         tick: impl FnMut(&[T]) -> ControlFlow<()>,
     ) -> Result<Vec<T>, E> {
         struct All<T, F>(Vec<T>, F);
-        impl<T, F: FnMut(&[T]) -> ControlFlow<()>> Collector<T> for All<T, F> {
+        impl<T, F: FnMut(&[T]) -> ControlFlow<()>> JobResultCollector<T> for All<T, F> {
             fn done(&mut self, _: usize, result: T) {
                 self.0.push(result);
             }
@@ -169,7 +169,7 @@ impl Pool {
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         state: impl Fn() -> S + Sync,
         work: impl Fn(&mut S, J, &StopFlag) -> JobOutcome<T, E> + Sync,
-        collector: &mut impl Collector<T>,
+        collector: &mut impl JobResultCollector<T>,
     ) -> Result<(), E>
     where
         T: Send,
@@ -271,7 +271,12 @@ struct ReorderBuffer<T, E> {
 }
 
 impl<T, E> ReorderBuffer<T, E> {
-    fn add(&mut self, job: usize, outcome: JobOutcome<T, E>, collector: &mut impl Collector<T>) {
+    fn add(
+        &mut self,
+        job: usize,
+        outcome: JobOutcome<T, E>,
+        collector: &mut impl JobResultCollector<T>,
+    ) {
         let (result, failure) = match outcome {
             JobOutcome::Done(result) => (Some(result), None),
             JobOutcome::Failed(failure) => (None, Some(failure)),
@@ -293,7 +298,7 @@ impl<T, E> ReorderBuffer<T, E> {
     }
 
     /// Delivers the consecutive results, up to the first job that failed.
-    fn deliver_ready(&mut self, collector: &mut impl Collector<T>) {
+    fn deliver_ready(&mut self, collector: &mut impl JobResultCollector<T>) {
         let last = self
             .failure
             .as_ref()

@@ -12,7 +12,7 @@ struct Kept {
     break_after: Option<usize>,
 }
 
-impl Collector<u64> for Kept {
+impl JobResultCollector<u64> for Kept {
     fn done(&mut self, job: usize, result: u64) {
         self.results.push((job, result));
     }

@@ -7,10 +7,10 @@ use rebound_engine::Time;
 use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::trace::{NoTrace, Record};
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use crate::panics::catch_panic;
-use crate::swarm::fuzzer::ExecutedTrial;
+use crate::swarm::fuzzer::ExecutedFaultTrial;
 
 /// The number of random continuations in which a difference must recur. A finding that is equally
 /// likely under both models differs the same way in each with probability at most 1/4.
@@ -21,12 +21,12 @@ const CONTINUATIONS: u64 = 6;
 /// Once two models diverge, they also get different random choices. So the difference must persist
 /// when all choices are drawn afresh from that instant. A panic of the mutant also counts.
 pub(super) fn distinguishes(
-    executed: &ExecutedTrial,
+    executed: &ExecutedFaultTrial,
     unmodified: &'static Behaviour,
     broken: &'static Behaviour,
 ) -> bool {
     let seed = executed.trial.seed;
-    let world = |behaviour| Runner::new(Arc::clone(&executed.plan), behaviour);
+    let world = |behaviour| ScenarioRunner::new(Arc::clone(&executed.plan), behaviour);
     let differs = catch_panic(|| {
         let mut broken = world(broken);
         let mut differences =
@@ -37,7 +37,8 @@ pub(super) fn distinguishes(
         let mut worlds = [world(unmodified), broken];
         let at = divergence_time(&mut worlds, seed);
         (1..=CONTINUATIONS).all(|future| {
-            let run = |world: &mut Runner| world.run_reseeded(seed, (at, future), &mut NoTrace);
+            let run =
+                |world: &mut ScenarioRunner| world.run_reseeded(seed, (at, future), &mut NoTrace);
             let [unmodified, broken] = worlds.each_mut().map(run);
             differences = &differences & &finding_differences(&unmodified, &broken);
             !differences.is_empty()
@@ -47,7 +48,7 @@ pub(super) fn distinguishes(
 }
 
 /// Returns the time at which the two traces of `seed` first differ.
-fn divergence_time(worlds: &mut [Runner; 2], seed: u64) -> Time {
+fn divergence_time(worlds: &mut [ScenarioRunner; 2], seed: u64) -> Time {
     let [one, other] = worlds.each_mut().map(|world| {
         let mut trace: Vec<Record> = Vec::new();
         world.run(seed, &mut trace);

@@ -8,15 +8,15 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Action, PathFault, Plan, SentinelAction};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
 use crate::panics::catch_run_panic;
-use crate::swarm::fuzzer::ExecutedTrial;
+use crate::swarm::fuzzer::ExecutedFaultTrial;
 
 /// A finding's check and cause, with the kinds of action by which a scenario triggers it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Hazard {
+pub struct FindingHazard {
     /// The check's name.
     pub check: String,
     /// The cause's name.
@@ -25,9 +25,9 @@ pub struct Hazard {
     pub by: BTreeSet<&'static str>,
 }
 
-impl Hazard {
+impl FindingHazard {
     /// Returns the hazard that `plan` demonstrates with this finding.
-    pub fn of(plan: &Plan, check: &str, cause: &str) -> Hazard {
+    pub fn of(plan: &Plan, check: &str, cause: &str) -> FindingHazard {
         let timeline = plan.timeline.iter().map(|item| &item.action);
         let faults = plan.faults.specs.iter().map(|fault| &fault.action);
         let mut by: BTreeSet<_> = timeline.chain(faults).flat_map(action_kinds).collect();
@@ -41,7 +41,7 @@ impl Hazard {
         let lasting = [("\"latency\"", "spike"), ("\"loss_ppm\"", "loss")];
         let lasting = lasting.iter().filter(|(field, _)| network.contains(field));
         by.extend(lasting.map(|(_, fault)| fault));
-        Hazard {
+        FindingHazard {
             check: check.to_owned(),
             cause: cause.to_owned(),
             by,
@@ -95,21 +95,21 @@ fn command_kind(command: &Command) -> &'static str {
 }
 
 /// A run of a search, with a cache of its reruns on subsets of the timeline.
-pub(super) struct Reruns<'t> {
-    tried: &'t ExecutedTrial,
+pub(super) struct RerunCache<'t> {
+    tried: &'t ExecutedFaultTrial,
     behaviour: &'static Behaviour,
     /// The number of timeline items that belong to the base scenario.
     own: usize,
     reports: BTreeMap<Vec<usize>, RunReport>,
 }
 
-impl<'t> Reruns<'t> {
+impl<'t> RerunCache<'t> {
     pub(super) fn new(
-        tried: &'t ExecutedTrial,
+        tried: &'t ExecutedFaultTrial,
         searched: &Plan,
         behaviour: &'static Behaviour,
     ) -> Self {
-        Reruns {
+        RerunCache {
             tried,
             behaviour,
             own: searched.timeline.len(),
@@ -119,8 +119,8 @@ impl<'t> Reruns<'t> {
 
     /// Returns whether the run has `hazard`, and still has it without the injections of other
     /// kinds.
-    pub(super) fn shows(&mut self, hazard: &Hazard) -> Result<bool, Error> {
-        let ExecutedTrial { plan, trial, .. } = self.tried;
+    pub(super) fn shows(&mut self, hazard: &FindingHazard) -> Result<bool, Error> {
+        let ExecutedFaultTrial { plan, trial, .. } = self.tried;
         if !hazard.is_in(&self.tried.report) {
             return Ok(false);
         }
@@ -138,7 +138,8 @@ impl<'t> Reruns<'t> {
                     ..Plan::clone(plan)
                 };
                 new.insert(catch_run_panic(plan, self.behaviour, trial.seed, || {
-                    Runner::new(Arc::new(less), self.behaviour).run(trial.seed, &mut NoTrace)
+                    ScenarioRunner::new(Arc::new(less), self.behaviour)
+                        .run(trial.seed, &mut NoTrace)
                 })?)
             }
         };

@@ -9,14 +9,14 @@ use std::sync::Arc;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-pub use hazard::Hazard;
+pub use hazard::FindingHazard;
 
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::swarm::fuzzer::Fuzzer;
-use crate::swarm::{Guide, SwarmOptions};
+use crate::swarm::{FaultSearchStrategy, SwarmOptions};
 use distinguish::distinguishes;
-use hazard::Reruns;
+use hazard::RerunCache;
 
 #[doc(hidden)]
 pub use crate::compat::rediscover::*;
@@ -25,7 +25,7 @@ pub use crate::compat::rediscover::*;
 #[derive(Clone, Debug, PartialEq)]
 pub enum SearchTarget {
     /// A run with this hazard.
-    Hazard(Hazard),
+    Hazard(FindingHazard),
     /// A run whose findings differ under this mutant.
     Broken(&'static Behaviour),
 }
@@ -53,13 +53,13 @@ const START_SPACING: u64 = 1_000_000;
 /// # Errors
 /// If an unmodified model panics.
 pub fn rediscover(
-    searches: &[(&SearchBenchmark, Guide)],
+    searches: &[(&SearchBenchmark, FaultSearchStrategy)],
     starts: usize,
     threads: usize,
 ) -> Result<Vec<Vec<Vec<u64>>>, Error> {
     let half = starts.div_ceil(2);
     let is_open = |seeds: &Vec<u64>| seeds.iter().filter(|seeds| **seeds == 0).count() < half;
-    let work = |(): &mut (), (benchmark, guide): &(&SearchBenchmark, Guide)| {
+    let work = |(): &mut (), (benchmark, guide): &(&SearchBenchmark, FaultSearchStrategy)| {
         let mut all = vec![Vec::new(); benchmark.known.len()];
         for start in 0..starts as u64 {
             let open = benchmark.known.iter().zip(&mut all);
@@ -83,7 +83,7 @@ impl SearchBenchmark {
     /// list.
     fn search(
         &self,
-        guide: Guide,
+        guide: FaultSearchStrategy,
         first: u64,
         mut open: Vec<(&SearchTarget, &mut Vec<u64>)>,
     ) -> Result<(), Error> {
@@ -95,7 +95,7 @@ impl SearchBenchmark {
             for (seed, trial) in round {
                 let executed = fuzzer.run(&trial)?;
                 fuzzer.learn(&executed);
-                let mut reruns = Reruns::new(&executed, &self.plan, self.behaviour);
+                let mut reruns = RerunCache::new(&executed, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {
                         SearchTarget::Hazard(hazard) => reruns.shows(hazard)?,

@@ -1,6 +1,6 @@
 //! Tests of the criteria for a found target, and that guidance beats uniform search.
 
-use rebound_sim::valkey::Defect;
+use rebound_sim::valkey::InjectedDefect;
 
 use super::*;
 use crate::swarm::tests::options;
@@ -8,7 +8,7 @@ use crate::swarm::tests::options;
 fn benchmark(known: impl Fn(&'static Behaviour) -> SearchTarget, most: u64) -> SearchBenchmark {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
     SearchBenchmark {
-        plan: options("0..1", Guide::Coverage).plan,
+        plan: options("0..1", FaultSearchStrategy::Coverage).plan,
         behaviour,
         known: vec![known(behaviour)],
         most,
@@ -16,13 +16,13 @@ fn benchmark(known: impl Fn(&'static Behaviour) -> SearchTarget, most: u64) -> S
 }
 
 /// The median of three starts.
-fn seeds(benchmark: &SearchBenchmark, guide: Guide) -> Option<u64> {
+fn seeds(benchmark: &SearchBenchmark, guide: FaultSearchStrategy) -> Option<u64> {
     let found = rediscover(&[(benchmark, guide)], 3, 1).expect("searches");
     median(&found[0][0], 3)
 }
 
 fn two_primaries(by: &'static str) -> SearchBenchmark {
-    let hazard = Hazard {
+    let hazard = FindingHazard {
         check: "two-primaries".to_owned(),
         cause: "none-written".to_owned(),
         by: [by].into(),
@@ -33,10 +33,10 @@ fn two_primaries(by: &'static str) -> SearchBenchmark {
 #[test]
 fn only_guided_search_finds_a_lost_reply() {
     let by_reset = two_primaries("reset");
-    assert!(seeds(&by_reset, Guide::Coverage).is_some());
-    assert_eq!(seeds(&by_reset, Guide::Nothing), None);
+    assert!(seeds(&by_reset, FaultSearchStrategy::Coverage).is_some());
+    assert_eq!(seeds(&by_reset, FaultSearchStrategy::Nothing), None);
     // The same runs have the finding, but by other means.
-    assert!(seeds(&two_primaries("REPLICAOF"), Guide::Nothing).is_some());
+    assert!(seeds(&two_primaries("REPLICAOF"), FaultSearchStrategy::Nothing).is_some());
 }
 
 #[test]
@@ -44,11 +44,11 @@ fn a_defect_counts_if_it_changes_findings_and_not_only_luck() {
     let with = |defect| {
         let broken = |sound: &'static Behaviour| sound.broken_by(defect).expect("a defect");
         let benchmark = benchmark(|sound| SearchTarget::Broken(broken(sound)), 60);
-        seeds(&benchmark, Guide::Coverage)
+        seeds(&benchmark, FaultSearchStrategy::Coverage)
     };
-    assert!(with(Defect::DemotedForGood).is_some());
+    assert!(with(InjectedDefect::DemotedForGood).is_some());
     // It changes every trace from the first handshake on, and does no harm.
-    assert_eq!(with(Defect::VersionUnsaid), None);
+    assert_eq!(with(InjectedDefect::VersionUnsaid), None);
 }
 
 #[test]

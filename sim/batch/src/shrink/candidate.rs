@@ -7,7 +7,7 @@ use rebound_engine::Schedule;
 use rebound_sim::results::{CheckId, FindingSignature, RunReport};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -15,14 +15,14 @@ use crate::panics::catch_panic;
 
 /// A run without a seed: a scenario as JSON, and its non-default choices.
 #[derive(Clone, Debug)]
-pub(super) struct Candidate {
+pub(super) struct ShrinkCandidate {
     pub scenario: Value,
     pub choices: Arc<Schedule>,
 }
 
 /// The result of running a candidate.
 #[derive(Debug)]
-pub(super) struct TrialResult {
+pub(super) struct ShrinkTrialResult {
     /// The report, if the candidate reproduces the finding.
     pub shown: Option<Box<RunReport>>,
     /// The cost of the trial, in events.
@@ -40,7 +40,7 @@ pub(super) struct ShrinkGoal {
 
 /// The size limit for a candidate.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct SizeLimit {
+pub(super) struct ShrinkSizeLimit {
     pub events: u64,
     pub commands: u64,
 }
@@ -53,7 +53,7 @@ pub(super) fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
 /// The cost of building a world, in events of equal duration.
 const WORLD_COST: u64 = 1_000;
 
-impl Candidate {
+impl ShrinkCandidate {
     /// Returns a hash for deduplication, or `None` if hashing would take longer than running.
     pub fn key(&self) -> Option<u128> {
         if self.choices.choices.len() > 1_000 {
@@ -72,34 +72,34 @@ impl Candidate {
     }
 
     /// Drops the choices that the run never used.
-    pub(super) fn without_unmet(self, report: &RunReport) -> Candidate {
+    pub(super) fn without_unmet(self, report: &RunReport) -> ShrinkCandidate {
         if report.unmet_choices.is_empty() {
             return self;
         }
         let unmet: BTreeSet<&String> = report.unmet_choices.iter().collect();
         let choices = self.choices.choices.iter();
         let met = choices.filter(|(name, _)| !unmet.contains(&name.to_string()));
-        Candidate {
+        ShrinkCandidate {
             choices: Arc::new(met.map(|(name, answer)| (name.clone(), *answer)).collect()),
             scenario: self.scenario,
         }
     }
 
     /// Returns the candidate without its timeline and faults.
-    pub(super) fn without_steps(&self) -> Candidate {
+    pub(super) fn without_steps(&self) -> ShrinkCandidate {
         let mut scenario = self.scenario.clone();
         if let Some(fields) = scenario.as_object_mut() {
             fields.remove("timeline");
             fields.remove("faults");
         }
-        Candidate {
+        ShrinkCandidate {
             scenario,
             choices: Arc::clone(&self.choices),
         }
     }
 
     /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
-    pub fn evaluate(&self, wanted: &ShrinkGoal, most: SizeLimit) -> TrialResult {
+    pub fn evaluate(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
         let mut trial = self.run_once(&wanted.same, most);
         if trial.shown.is_some() && wanted.by_steps {
             let idle = self.without_steps().run_once(&wanted.same, most);
@@ -112,9 +112,9 @@ impl Candidate {
     }
 
     /// Runs the candidate once and looks for the finding.
-    pub fn run_once(&self, wanted: &FindingSignature, most: SizeLimit) -> TrialResult {
+    pub fn run_once(&self, wanted: &FindingSignature, most: ShrinkSizeLimit) -> ShrinkTrialResult {
         let Some(mut plan) = self.plan() else {
-            return TrialResult {
+            return ShrinkTrialResult {
                 shown: None,
                 cost: WORLD_COST / 10,
             };
@@ -125,11 +125,11 @@ impl Candidate {
         let slots = plan.cluster.as_ref().map_or(0, |_| plan.nodes.len() as u64);
         let world = WORLD_COST * (1 + slots);
         let run = catch_panic(|| {
-            Runner::new(Arc::new(plan), behaviour).follow(0, &self.choices, &mut NoTrace)
+            ScenarioRunner::new(Arc::new(plan), behaviour).follow(0, &self.choices, &mut NoTrace)
         });
         // A panic is a different defect from the finding that is being preserved.
         let Ok(report) = run else {
-            return TrialResult {
+            return ShrinkTrialResult {
                 shown: None,
                 cost: WORLD_COST,
             };
@@ -143,6 +143,6 @@ impl Candidate {
             .contains_key(CheckId::BudgetExceeded.name());
         let same = wanted.find(&report).is_some();
         let shown = (small && whole && same).then(|| Box::new(report));
-        TrialResult { shown, cost }
+        ShrinkTrialResult { shown, cost }
     }
 }

@@ -7,17 +7,17 @@ use std::sync::Arc;
 
 use rebound_engine::{ChoiceName, ChoiceValue};
 
-use super::candidate::Candidate;
-use super::edits::{ChoiceSet, Edit, simpler};
+use super::candidate::ShrinkCandidate;
+use super::edits::{RandomChoiceSet, ShrinkEdit, simpler};
 
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
-pub(super) fn kinds(best: &Candidate) -> Vec<Edit> {
+pub(super) fn kinds(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let names = || best.choices.choices.keys();
     let whats = by_count(names().map(|name| &name.what));
     let subjects = by_count(names().map(|name| &name.subject));
-    let whats = whats.into_iter().map(ChoiceSet::Kind);
-    let subjects = subjects.into_iter().map(ChoiceSet::Subject);
-    whats.chain(subjects).map(Edit::Reset).collect()
+    let whats = whats.into_iter().map(RandomChoiceSet::Kind);
+    let subjects = subjects.into_iter().map(RandomChoiceSet::Subject);
+    whats.chain(subjects).map(ShrinkEdit::Reset).collect()
 }
 
 fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
@@ -31,16 +31,16 @@ fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
 }
 
 /// Resets each block of `length` consecutive choices.
-pub(super) fn blocks(best: &Candidate, length: usize) -> Vec<Edit> {
+pub(super) fn blocks(best: &ShrinkCandidate, length: usize) -> Vec<ShrinkEdit> {
     let all = best.choices.choices.len();
     let starts = (0..all).step_by(length.max(1));
     starts
-        .map(|start| Edit::Reset(ChoiceSet::Indices(start..start + length)))
+        .map(|start| ShrinkEdit::Reset(RandomChoiceSet::Indices(start..start + length)))
         .collect()
 }
 
 /// Replaces each choice's value with simpler ones.
-pub(super) fn answers(best: &Candidate) -> Vec<Edit> {
+pub(super) fn answers(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let schedule = &*best.choices;
     let simpler = |answer: &ChoiceValue| -> Vec<ChoiceValue> {
         match answer {
@@ -56,7 +56,7 @@ pub(super) fn answers(best: &Candidate) -> Vec<Edit> {
     let with = |(name, answer): (&ChoiceName, ChoiceValue)| {
         let mut other = schedule.clone();
         other.choices.insert(name.clone(), answer);
-        Edit::Choices(Arc::new(other))
+        ShrinkEdit::Choices(Arc::new(other))
     };
     let each = schedule.choices.iter();
     let each = each.flat_map(|(name, answer)| {

@@ -10,16 +10,16 @@ use rebound_sim::results::Finding;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::ServerEvent;
-use rebound_sim::world::{Runner, random_faults};
+use rebound_sim::world::{ScenarioRunner, random_faults};
 use serde_json::{Value, json};
 
-use super::edits::{ChoiceSet, Edit, limited};
+use super::edits::{RandomChoiceSet, ShrinkEdit, limited};
 
-use super::candidate::{Candidate, list};
+use super::candidate::{ShrinkCandidate, list};
 use super::search::Shrinker;
 
 /// The client that a finding concerns, and its command.
-struct FindingClient {
+struct AffectedClient {
     name: String,
     group: usize,
     place: usize,
@@ -29,16 +29,16 @@ struct FindingClient {
     issued: Option<Time>,
 }
 
-impl FindingClient {
+impl AffectedClient {
     /// Returns `None` if the finding concerns nodes or keys.
-    fn of(finding: &Finding, plan: &Plan) -> Option<FindingClient> {
+    fn of(finding: &Finding, plan: &Plan) -> Option<AffectedClient> {
         let data = finding.data.as_ref()?;
         let client = data.client?;
         let (group, place) = plan.group_of(client.0);
         let name = plan.client_name(client);
         let command = data.command;
         let command = command.map(|(number, kind)| (number, kind.name().to_ascii_lowercase()));
-        Some(FindingClient {
+        Some(AffectedClient {
             group,
             place: place as usize,
             command,
@@ -58,14 +58,14 @@ impl<F: FnMut(&Record)> Sink for FnSink<F> {
 }
 
 /// Returns the client of the best candidate's finding, and that candidate's plan.
-fn affected_client(search: &Shrinker<'_>) -> Option<(FindingClient, Arc<Plan>)> {
+fn affected_client(search: &Shrinker<'_>) -> Option<(AffectedClient, Arc<Plan>)> {
     let finding = search.wanted.same.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
-    Some((FindingClient::of(finding, &plan)?, plan))
+    Some((AffectedClient::of(finding, &plan)?, plan))
 }
 
 /// Keeps only the affected client in each of `scenarios`. The largest reductions come first.
-pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Edit> {
+pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<ShrinkEdit> {
     let best = &search.best;
     let Some((mut affected, plan)) = affected_client(search) else {
         return Vec::new();
@@ -82,14 +82,14 @@ pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Ed
             affected.issued = Some(record.at);
         }
     });
-    Runner::new(Arc::clone(&plan), plan.behaviour).follow(0, &best.choices, &mut watch);
+    ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).follow(0, &best.choices, &mut watch);
     let own = Arc::new(rename_client_choices(&best.choices, &affected.name));
     let mut edits = Vec::new();
     for others in [false, true] {
         for scenario in scenarios {
             let mut add = |group: Value, choices: &Arc<Schedule>| {
                 let scenario = affected.replace_group(scenario, group, others);
-                edits.push(Edit::run(scenario, choices));
+                edits.push(ShrinkEdit::run(scenario, choices));
             };
             for (group, commands) in affected.groups(scenario) {
                 add(group, &affected.same_key(&best.choices, commands));
@@ -102,7 +102,7 @@ pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Ed
 
 /// Returns the first instants at which a run changes state. It skips the start-up, which is the
 /// same without clients.
-fn change_times(run: &Candidate) -> BTreeSet<Time> {
+fn change_times(run: &ShrinkCandidate) -> BTreeSet<Time> {
     const MOST: usize = 8;
     let Some(plan) = run.plan() else {
         return BTreeSet::new();
@@ -116,7 +116,7 @@ fn change_times(run: &Candidate) -> BTreeSet<Time> {
             changes.insert(record.at);
         }
     });
-    Runner::new(Arc::new(plan), behaviour).follow(0, &run.choices, &mut watch);
+    ScenarioRunner::new(Arc::new(plan), behaviour).follow(0, &run.choices, &mut watch);
     let later = changes
         .into_iter()
         .filter(|at| *at > Time::ZERO + Duration::millis(10));
@@ -125,7 +125,7 @@ fn change_times(run: &Candidate) -> BTreeSet<Time> {
 
 /// Issues the command once, timed to arrive just as the state changes in the default run. Some race
 /// windows are shorter than a command's round trip.
-pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<Edit> {
+pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     let scenario = &search.best.scenario;
     let Some((mut affected, _)) = affected_client(search) else {
         return Vec::new();
@@ -135,7 +135,7 @@ pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<Edit> {
         return Vec::new();
     };
     let choices = affected.same_key(&search.best.choices, commands);
-    let mut candidate = Candidate {
+    let mut candidate = ShrinkCandidate {
         scenario: affected.replace_group(scenario, one.clone(), false),
         choices: Arc::clone(&choices),
     };
@@ -145,14 +145,14 @@ pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<Edit> {
         for before in (0..25).map(|steps| Duration::micros(steps * 100)) {
             one["arrive"] = json!(at.since(Time::ZERO) - before);
             candidate.scenario = affected.replace_group(scenario, one.clone(), false);
-            edits.push(Edit::Run(candidate.clone()));
+            edits.push(ShrinkEdit::Run(candidate.clone()));
         }
     }
     edits
 }
 
 /// Replaces a group with one of its clients that has a non-default choice.
-pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
+pub(super) fn one_of_group(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     const TRIED: usize = 8;
 
     let mut edits = Vec::new();
@@ -169,7 +169,7 @@ pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
             let several = scenario["clients"][index].as_object_mut();
             if several.and_then(|group| group.remove("count")).is_some() {
                 let choices = Arc::new(rename_client_choices(&best.choices, client));
-                edits.push(Edit::Run(Candidate { scenario, choices }));
+                edits.push(ShrinkEdit::Run(ShrinkCandidate { scenario, choices }));
             }
         }
     }
@@ -179,7 +179,7 @@ pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
 /// Keeps all clients, with default choices. By default every command is the first of its mix,
 /// usually a read, and all clients act at once. So further variants only write, or keep the
 /// recorded arrival times.
-pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec<Edit> {
+pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec<ShrinkEdit> {
     let mut writing = scenario.clone();
     let groups = writing.get_mut("clients").and_then(Value::as_array_mut);
     for group in groups.into_iter().flatten() {
@@ -190,13 +190,13 @@ pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec
     let choices = [Arc::default(), Arc::new(arrivals)];
     let each = choices
         .iter()
-        .flat_map(|choices| [scenario, &writing].map(|one| Edit::run(one.clone(), choices)));
+        .flat_map(|choices| [scenario, &writing].map(|one| ShrinkEdit::run(one.clone(), choices)));
     each.collect()
 }
 
 /// Replaces the clients with one per node, each writing once shortly after a state change. A
 /// finding about nodes can depend on which of them acknowledged a write.
-pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
+pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
     let Some(group) = scenario.get("clients").and_then(|clients| clients.get(0)) else {
         return Vec::new();
     };
@@ -205,7 +205,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
         one.remove("count");
     }
     one["workload"]["mix"] = json!({"set": 1});
-    let mut without_clients = Candidate {
+    let mut without_clients = ShrinkCandidate {
         scenario: scenario.clone(),
         choices: Arc::default(),
     };
@@ -226,13 +226,13 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
         });
         let mut run = without_clients.clone();
         run.scenario["clients"] = clients.collect();
-        Edit::Run(run)
+        ShrinkEdit::Run(run)
     };
     instants.map(at).collect()
 }
 
 /// Delays each group's arrival to just before or after a state change, the latest first.
-pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<Edit> {
+pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     let best = &search.best;
     let mut instants = change_times(best);
     let found = search.wanted.same.find(&search.report);
@@ -248,18 +248,18 @@ pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<Edit> {
     let later = |group: usize, at: &Duration| {
         let mut scenario = best.scenario.clone();
         scenario["clients"][group]["arrive"] = json!(at);
-        Edit::Scenario(scenario)
+        ShrinkEdit::Scenario(scenario)
     };
     let each = (0..groups).flat_map(|group| around.iter().rev().map(move |at| later(group, at)));
     each.collect()
 }
 
 /// Makes a group issue one kind of command instead of a random mix.
-pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
+pub(super) fn one_kind(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     if !best.choices.choices.keys().any(|name| name.what == "kind") {
         return Vec::new();
     }
-    let choices = Arc::new(ChoiceSet::Kind("kind".to_owned()).without(&best.choices));
+    let choices = Arc::new(RandomChoiceSet::Kind("kind".to_owned()).without(&best.choices));
 
     let mut edits = Vec::new();
     for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
@@ -268,13 +268,13 @@ pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
         for kind in kinds.unwrap_or_else(|| vec!["get".to_owned(), "set".to_owned()]) {
             let mut scenario = best.scenario.clone();
             scenario["clients"][index]["workload"]["mix"] = json!({kind: 1});
-            edits.push(Edit::run(scenario, &choices));
+            edits.push(ShrinkEdit::run(scenario, &choices));
         }
     }
     edits
 }
 
-impl FindingClient {
+impl AffectedClient {
     /// Returns the client's group, reduced to this client.
     fn group(&self, scenario: &Value) -> Value {
         let mut group = scenario["clients"][self.group].clone();
@@ -289,7 +289,7 @@ impl FindingClient {
         group
     }
 
-    /// Returns variants of [`FindingClient::group`], the simplest first: a client that issues only
+    /// Returns variants of [`AffectedClient::group`], the simplest first: a client that issues only
     /// the command at its original time, or that arrives then. Each comes with its number of
     /// commands, or 0 if that is unchanged.
     fn groups(&self, scenario: &Value) -> Vec<(Value, u32)> {

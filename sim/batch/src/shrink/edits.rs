@@ -8,11 +8,11 @@ use rebound_engine::{ChoiceName, Duration, Schedule};
 use rebound_generate::parts::{JsonPath, PathSegment, at, places, with, without};
 use serde_json::{Map, Value, json};
 
-use super::candidate::{Candidate, list};
+use super::candidate::{ShrinkCandidate, list};
 
 /// A change to a candidate.
 #[derive(Clone, Debug)]
-pub(super) enum Edit {
+pub(super) enum ShrinkEdit {
     /// Removes the value at a path.
     Without(JsonPath),
     /// Replaces the value at a path.
@@ -22,35 +22,35 @@ pub(super) enum Edit {
     /// Replaces the schedule.
     Choices(Arc<Schedule>),
     /// Resets some choices to their defaults.
-    Reset(ChoiceSet),
+    Reset(RandomChoiceSet),
     /// Replaces the whole candidate.
-    Run(Candidate),
+    Run(ShrinkCandidate),
 }
 
-impl Edit {
+impl ShrinkEdit {
     /// Returns the edit that replaces both the scenario and the choices.
-    pub fn run(scenario: Value, choices: &Arc<Schedule>) -> Edit {
+    pub fn run(scenario: Value, choices: &Arc<Schedule>) -> ShrinkEdit {
         let choices = Arc::clone(choices);
-        Edit::Run(Candidate { scenario, choices })
+        ShrinkEdit::Run(ShrinkCandidate { scenario, choices })
     }
 
-    pub fn apply(&self, best: &Candidate) -> Candidate {
+    pub fn apply(&self, best: &ShrinkCandidate) -> ShrinkCandidate {
         let same_choices = |scenario| (scenario, Arc::clone(&best.choices));
         let (scenario, choices) = match self {
-            Edit::Without(path) => same_choices(without(&best.scenario, path)),
-            Edit::With(path, part) => same_choices(with(&best.scenario, path, part.clone())),
-            Edit::Scenario(scenario) => same_choices(scenario.clone()),
-            Edit::Choices(choices) => (best.scenario.clone(), Arc::clone(choices)),
-            Edit::Reset(set) => (best.scenario.clone(), Arc::new(set.without(&best.choices))),
-            Edit::Run(run) => return run.clone(),
+            ShrinkEdit::Without(path) => same_choices(without(&best.scenario, path)),
+            ShrinkEdit::With(path, part) => same_choices(with(&best.scenario, path, part.clone())),
+            ShrinkEdit::Scenario(scenario) => same_choices(scenario.clone()),
+            ShrinkEdit::Choices(choices) => (best.scenario.clone(), Arc::clone(choices)),
+            ShrinkEdit::Reset(set) => (best.scenario.clone(), Arc::new(set.without(&best.choices))),
+            ShrinkEdit::Run(run) => return run.clone(),
         };
-        Candidate { scenario, choices }
+        ShrinkCandidate { scenario, choices }
     }
 }
 
 /// A set of choices to reset to their defaults.
 #[derive(Clone, Debug)]
-pub(super) enum ChoiceSet {
+pub(super) enum RandomChoiceSet {
     /// All choices of this kind.
     Kind(String),
     /// All choices about this subject.
@@ -59,13 +59,13 @@ pub(super) enum ChoiceSet {
     Indices(Range<usize>),
 }
 
-impl ChoiceSet {
+impl RandomChoiceSet {
     /// Returns `schedule` without these choices.
     pub fn without(&self, schedule: &Schedule) -> Schedule {
         let stays = |index: usize, name: &ChoiceName| match self {
-            ChoiceSet::Kind(what) => name.what != *what,
-            ChoiceSet::Subject(subject) => name.subject != *subject,
-            ChoiceSet::Indices(places) => !places.contains(&index),
+            RandomChoiceSet::Kind(what) => name.what != *what,
+            RandomChoiceSet::Subject(subject) => name.subject != *subject,
+            RandomChoiceSet::Indices(places) => !places.contains(&index),
         };
         let choices = schedule.choices.iter().enumerate();
         let left = choices.filter(|(index, (name, _))| stays(*index, name));
@@ -83,16 +83,16 @@ fn is_fixed(path: &JsonPath) -> bool {
 }
 
 /// Removes each part of the scenario, containers before their contents.
-pub(super) fn parts(best: &Candidate) -> Vec<Edit> {
+pub(super) fn parts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let places = places(&best.scenario).into_iter();
     places
         .filter(|path| !is_fixed(path))
-        .map(Edit::Without)
+        .map(ShrinkEdit::Without)
         .collect()
 }
 
 /// Removes one to three consecutive arguments of each operator command.
-pub(super) fn words(best: &Candidate) -> Vec<Edit> {
+pub(super) fn words(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
         let in_run = path
@@ -105,7 +105,10 @@ pub(super) fn words(best: &Candidate) -> Vec<Edit> {
         for together in [3, 2, 1] {
             for first in 1..words.len().saturating_sub(together - 1) {
                 let left = [&words[..first], &words[first + together..]].concat();
-                edits.push(Edit::With(path.clone(), Value::String(left.join(" "))));
+                edits.push(ShrinkEdit::With(
+                    path.clone(),
+                    Value::String(left.join(" ")),
+                ));
             }
         }
     }
@@ -128,7 +131,7 @@ const COUNTS: [&str; 11] = [
 ];
 
 /// Lowers each count, trying the smallest value first.
-pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
+pub(super) fn counts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
         let Some(PathSegment::Member(field)) = path.last() else {
@@ -136,7 +139,7 @@ pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
         };
         let number = at(&best.scenario, &path).and_then(Value::as_u64);
         if let Some(number) = number.filter(|_| COUNTS.contains(&field.as_str())) {
-            let smaller = fewer(number).map(|fewer| Edit::With(path.clone(), json!(fewer)));
+            let smaller = fewer(number).map(|fewer| ShrinkEdit::With(path.clone(), json!(fewer)));
             edits.extend(smaller);
         }
     }
@@ -144,7 +147,7 @@ pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
 }
 
 /// Adds the limits that the scenario lacks: an earlier end, and a number of commands per client.
-pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
+pub(super) fn limits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = phases(&best.scenario);
 
     for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
@@ -152,7 +155,7 @@ pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
         if workload.is_none_or(|workload| !workload.contains_key("commands")) {
             let clients = PathSegment::Member("clients".to_owned());
             let path = vec![clients, PathSegment::Element(index)];
-            let with_limit = |commands| Edit::With(path.clone(), limited(group, commands));
+            let with_limit = |commands| ShrinkEdit::With(path.clone(), limited(group, commands));
             edits.extend([1, 2, 5, 20, 100].map(with_limit));
         }
     }
@@ -194,7 +197,7 @@ fn fewer(number: u64) -> impl Iterator<Item = u64> {
 }
 
 /// Makes each time shorter or rounder, and replaces each distribution with a constant.
-pub(super) fn times(best: &Candidate) -> Vec<Edit> {
+pub(super) fn times(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = joint_time_edits(&best.scenario);
     for path in places(&best.scenario) {
         let value = at(&best.scenario, &path);
@@ -202,10 +205,10 @@ pub(super) fn times(best: &Candidate) -> Vec<Edit> {
             && !is_fixed(&path)
             && let Ok(time) = Duration::parse(text)
         {
-            let with_time = |time| Edit::With(path.clone(), json!(time));
+            let with_time = |time| ShrinkEdit::With(path.clone(), json!(time));
             edits.extend(simpler(time).into_iter().map(with_time));
         } else if let Some(Value::Object(shape)) = value {
-            edits.extend(one_value(shape).map(|value| Edit::With(path, value)));
+            edits.extend(one_value(shape).map(|value| ShrinkEdit::With(path, value)));
         }
     }
     edits
@@ -283,7 +286,11 @@ fn times_in(scenario: &Value, fields: &[&str]) -> Times {
 }
 
 /// Maps the `old` times through `new`, unless that adds significant digits.
-fn map_times(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) -> Option<Edit> {
+fn map_times(
+    scenario: &Value,
+    old: &Times,
+    new: impl Fn(Duration) -> Duration,
+) -> Option<ShrinkEdit> {
     let all_digits = |new: &dyn Fn(Duration) -> Duration| -> u32 {
         old.iter().map(|(_, time)| digits(new(*time))).sum()
     };
@@ -292,12 +299,14 @@ fn map_times(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) 
     }
     let change =
         |scenario, (path, time): &(JsonPath, Duration)| with(&scenario, path, json!(new(*time)));
-    Some(Edit::Scenario(old.iter().fold(scenario.clone(), change)))
+    Some(ShrinkEdit::Scenario(
+        old.iter().fold(scenario.clone(), change),
+    ))
 }
 
 /// Changes several times at once: shifts all instants earlier, scales all times down, or shortens a
 /// pair by the same amount.
-fn joint_time_edits(scenario: &Value) -> Vec<Edit> {
+fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
     const LEADS: [Duration; 4] = [
         Duration::millis(1),
         Duration::millis(10),
@@ -310,7 +319,7 @@ fn joint_time_edits(scenario: &Value) -> Vec<Edit> {
         .cloned()
         .chain(times_in(scenario, &SPANS))
         .collect();
-    let by = |first: Duration, times: &Times| -> Vec<Edit> {
+    let by = |first: Duration, times: &Times| -> Vec<ShrinkEdit> {
         let leads = LEADS.into_iter().filter(|lead| *lead < first);
         leads
             .filter_map(|lead| map_times(scenario, times, |time| time - (first - lead)))
@@ -337,7 +346,7 @@ fn joint_time_edits(scenario: &Value) -> Vec<Edit> {
 }
 
 /// Ends the run earlier, if the scenario has no `phases`.
-fn phases(scenario: &Value) -> Vec<Edit> {
+fn phases(scenario: &Value) -> Vec<ShrinkEdit> {
     if scenario.get("phases").is_some() {
         return Vec::new();
     }
@@ -345,7 +354,7 @@ fn phases(scenario: &Value) -> Vec<Edit> {
     let ended = |until: &str| {
         let mut scenario = scenario.clone();
         scenario["phases"] = json!({"faults_until": until, "load_until": until});
-        Edit::Scenario(scenario)
+        ShrinkEdit::Scenario(scenario)
     };
     until.map(ended).into()
 }
@@ -403,7 +412,7 @@ mod tests {
             "clients": [{"arrive": "1500ms"}],
             "phases": {"load_until": "8s"},
         });
-        let Edit::Scenario(first) = &joint_time_edits(&scenario)[0] else {
+        let ShrinkEdit::Scenario(first) = &joint_time_edits(&scenario)[0] else {
             panic!("no scenario");
         };
         assert_eq!(

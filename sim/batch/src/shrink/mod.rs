@@ -26,12 +26,12 @@ pub use output::text;
 pub use size::RunSize;
 
 use crate::error::Error;
-use crate::observer::Observer;
+use crate::observer::ProgressListener;
 use crate::summary;
 use crate::verify::RunSpec;
 
-use candidate::{Candidate, ShrinkGoal, SizeLimit};
-use search::{Interruption, Shrinker};
+use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit};
+use search::{ShrinkInterruption, Shrinker};
 
 #[doc(hidden)]
 pub use crate::compat::shrink::*;
@@ -103,7 +103,7 @@ impl ShrinkReport {
 /// If the run has no such finding, or the model panics.
 pub fn shrink(
     options: &ShrinkOptions,
-    observer: &mut dyn Observer<ShrinkProgress>,
+    observer: &mut dyn ProgressListener<ShrinkProgress>,
 ) -> Result<ShrinkReport, Error> {
     let case = &options.case;
     let plan = &*case.plan;
@@ -115,12 +115,12 @@ pub fn shrink(
     let fixed = seeded
         .then(|| coarse::fix_random_faults(&scenario, plan, case.seed))
         .flatten();
-    let first = Candidate {
+    let first = ShrinkCandidate {
         scenario: scenario.clone(),
         choices: Arc::new(recorded.choices),
     };
     let before = size::of(&first, &report);
-    let whole = SizeLimit {
+    let whole = ShrinkSizeLimit {
         events: u64::MAX,
         commands: u64::MAX,
     };
@@ -137,8 +137,8 @@ pub fn shrink(
     let scenarios: Vec<&Value> = fixed.iter().chain([&scenario]).collect();
     let complete = match reduce(&mut search, &scenarios) {
         Ok(()) => true,
-        Err(Interruption::Early) => false,
-        Err(Interruption::Failed(error)) => return Err(error),
+        Err(ShrinkInterruption::Early) => false,
+        Err(ShrinkInterruption::Failed(error)) => return Err(error),
     };
     let shrunk = output::scenario(&search.best, &search.wanted.same, case);
     let story = story(&shrunk, case.behaviour, &search.wanted.same)?;
@@ -217,14 +217,17 @@ fn strip_scenario(case: &RunSpec) -> Value {
 }
 
 /// Applies all passes until none makes progress, starting from `scenarios`.
-fn reduce(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), Interruption> {
+fn reduce(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), ShrinkInterruption> {
     reduce_coarsely(search, scenarios)?;
     while fewer_commands(search)? | reset_choices(search)? | simplify_scenario(search)? {}
     Ok(())
 }
 
 /// Tries the largest reductions: a single client, or all clients with default choices.
-fn reduce_coarsely(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), Interruption> {
+fn reduce_coarsely(
+    search: &mut Shrinker<'_>,
+    scenarios: &[&Value],
+) -> Result<(), ShrinkInterruption> {
     let mut coarse_edits = coarse::only_client(search, scenarios);
     for scenario in scenarios {
         coarse_edits.extend(coarse::at_each_node(scenario));
@@ -233,8 +236,8 @@ fn reduce_coarsely(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<()
         coarse_edits.extend(coarse::with_default_choices(scenario, &search.best.choices));
     }
     // With default choices, clients may issue more commands at first.
-    let SizeLimit { events, commands } = search.size_limit();
-    let twice = SizeLimit {
+    let ShrinkSizeLimit { events, commands } = search.size_limit();
+    let twice = ShrinkSizeLimit {
         events: 2 * events,
         commands: 2 * commands + 10,
     };
@@ -244,12 +247,12 @@ fn reduce_coarsely(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<()
 }
 
 /// Tries to reduce the number of commands, or to keep a single one without random choices.
-fn fewer_commands(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
-    let SizeLimit { events, commands } = search.size_limit();
+fn fewer_commands(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
+    let ShrinkSizeLimit { events, commands } = search.size_limit();
     if commands <= 1 && search.best.choices.choices.is_empty() {
         return Ok(false);
     }
-    let fewer = SizeLimit {
+    let fewer = ShrinkSizeLimit {
         events,
         commands: commands.saturating_sub(1).max(1),
     };
@@ -271,7 +274,7 @@ fn fewer_commands(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
 }
 
 /// Resets choices to their defaults, in ever smaller sets.
-fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
+fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
     if search.best.choices.choices.is_empty() {
         return Ok(false);
     }
@@ -287,7 +290,7 @@ fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
 }
 
 /// Removes and simplifies the rest of the scenario.
-fn simplify_scenario(search: &mut Shrinker<'_>) -> Result<bool, Interruption> {
+fn simplify_scenario(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
     let kept = search.pass(edits::parts)?
         | search.pass(edits::words)?
         | search.pass(edits::counts)?

@@ -4,7 +4,7 @@ use rebound_sim::results::FindingSignature;
 use rebound_view::describe_choice;
 use serde_json::{Value, json};
 
-use super::candidate::{Candidate, list};
+use super::candidate::{ShrinkCandidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
@@ -26,7 +26,7 @@ const ORDER: [&str; 14] = [
 ];
 
 /// Returns the scenario for `run`, the minimised form of `case`.
-pub(super) fn scenario(run: &Candidate, same: &FindingSignature, case: &RunSpec) -> Value {
+pub(super) fn scenario(run: &ShrinkCandidate, same: &FindingSignature, case: &RunSpec) -> Value {
     let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
     let mut scenario = run.scenario.clone();
     // A name may have 64 characters, and the suffix takes up to 26.
@@ -49,7 +49,7 @@ pub(super) fn scenario(run: &Candidate, same: &FindingSignature, case: &RunSpec)
     scenario
 }
 
-fn description(run: &Candidate, same: &FindingSignature) -> String {
+fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
     let steps = list(&run.scenario, "timeline").iter().map(describe_step);
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));

@@ -6,42 +6,42 @@ use std::ops::ControlFlow;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use super::candidate::{Candidate, ShrinkGoal, SizeLimit, TrialResult};
-use super::edits::Edit;
+use super::candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit, ShrinkTrialResult};
+use super::edits::ShrinkEdit;
 use super::{ShrinkOptions, ShrinkProgress, size};
 use rebound_sim::results::RunReport;
 
 use crate::error::Error;
-use crate::observer::Observer;
-use crate::pool::{Collector, JobOutcome, Pool, ResultOrder};
+use crate::observer::ProgressListener;
+use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder};
 
 /// The event budget for all trials: a few seconds on two cores.
 const EVENT_BUDGET: u64 = 25_000_000;
 
 /// The reason that the search ended before reaching a minimum.
 #[derive(Debug)]
-pub(super) enum Interruption {
+pub(super) enum ShrinkInterruption {
     /// The observer, the time limit or the event budget stopped it.
     Early,
     /// A run failed.
     Failed(Error),
 }
 
-impl From<Error> for Interruption {
-    fn from(error: Error) -> Interruption {
-        Interruption::Failed(error)
+impl From<Error> for ShrinkInterruption {
+    fn from(error: Error) -> ShrinkInterruption {
+        ShrinkInterruption::Failed(error)
     }
 }
 
 /// The state of the search.
 pub(super) struct Shrinker<'o> {
     pub wanted: ShrinkGoal,
-    pub best: Candidate,
+    pub best: ShrinkCandidate,
     /// The report of `best`.
     pub report: RunReport,
     threads: usize,
     until: Option<Instant>,
-    observer: &'o mut dyn Observer<ShrinkProgress>,
+    observer: &'o mut dyn ProgressListener<ShrinkProgress>,
     /// The hashes of rejected candidates, so that none is run twice.
     rejected: Mutex<BTreeSet<u128>>,
     pub trials: u64,
@@ -51,10 +51,10 @@ pub(super) struct Shrinker<'o> {
 impl<'o> Shrinker<'o> {
     pub fn new(
         wanted: ShrinkGoal,
-        best: Candidate,
+        best: ShrinkCandidate,
         report: RunReport,
         options: &ShrinkOptions,
-        observer: &'o mut dyn Observer<ShrinkProgress>,
+        observer: &'o mut dyn ProgressListener<ShrinkProgress>,
     ) -> Shrinker<'o> {
         Shrinker {
             wanted,
@@ -70,7 +70,10 @@ impl<'o> Shrinker<'o> {
     }
 
     /// Applies `edits` to the best candidate until none is left. Returns whether any was kept.
-    pub fn pass(&mut self, edits: impl Fn(&Candidate) -> Vec<Edit>) -> Result<bool, Interruption> {
+    pub fn pass(
+        &mut self,
+        edits: impl Fn(&ShrinkCandidate) -> Vec<ShrinkEdit>,
+    ) -> Result<bool, ShrinkInterruption> {
         let mut next = 0;
         let mut kept = false;
         loop {
@@ -88,8 +91,8 @@ impl<'o> Shrinker<'o> {
 
     /// Returns the size limit for a candidate. It allows some extra events, because removing a part
     /// can let more happen.
-    pub fn size_limit(&self) -> SizeLimit {
-        SizeLimit {
+    pub fn size_limit(&self) -> ShrinkSizeLimit {
+        ShrinkSizeLimit {
             events: self.report.events.saturating_mul(5) / 4 + 500,
             commands: self.report.commands.issued,
         }
@@ -98,17 +101,17 @@ impl<'o> Shrinker<'o> {
     /// Like [`Shrinker::first`], with an explicit size limit.
     pub(super) fn first_within(
         &mut self,
-        edits: &[Edit],
-        most: SizeLimit,
-    ) -> Result<Option<usize>, Interruption> {
+        edits: &[ShrinkEdit],
+        most: ShrinkSizeLimit,
+    ) -> Result<Option<usize>, ShrinkInterruption> {
         if self.cost > EVENT_BUDGET {
-            return Err(Interruption::Early);
+            return Err(ShrinkInterruption::Early);
         }
         if let Ok(rejected) = self.rejected.get_mut() {
             rejected.extend(self.best.key());
         }
         let (wanted, best, rejected) = (&self.wanted, &self.best, &self.rejected);
-        let try_one = |(): &mut (), edit: &Edit, _: &_| {
+        let try_one = |(): &mut (), edit: &ShrinkEdit, _: &_| {
             let candidate = edit.apply(best);
             let key = candidate.key();
             let is_known = |key| {
@@ -117,7 +120,7 @@ impl<'o> Shrinker<'o> {
                     .is_ok_and(|rejected| rejected.contains(&key))
             };
             if key.is_some_and(is_known) {
-                let nothing = TrialResult {
+                let nothing = ShrinkTrialResult {
                     shown: None,
                     cost: 0,
                 };
@@ -126,7 +129,7 @@ impl<'o> Shrinker<'o> {
             let trial = candidate.evaluate(wanted, most);
             JobOutcome::Done((candidate, key, trial))
         };
-        let mut results = TrialCollector {
+        let mut results = ShrinkTrialCollector {
             found: None,
             rejected: Vec::new(),
             trials: self.trials,
@@ -147,7 +150,7 @@ impl<'o> Shrinker<'o> {
             return Ok(Some(index));
         }
         if results.ended {
-            Err(Interruption::Early)
+            Err(ShrinkInterruption::Early)
         } else {
             Ok(None)
         }
@@ -163,22 +166,24 @@ impl<'o> Shrinker<'o> {
 
 /// Collects trials in the order of their edits, so that the result is independent of the number of
 /// threads.
-struct TrialCollector<'a> {
-    found: Option<(usize, Candidate, Box<RunReport>)>,
+struct ShrinkTrialCollector<'a> {
+    found: Option<(usize, ShrinkCandidate, Box<RunReport>)>,
     rejected: Vec<u128>,
     trials: u64,
     cost: u64,
     until: Option<Instant>,
     progress: ShrinkProgress,
-    observer: &'a mut dyn Observer<ShrinkProgress>,
+    observer: &'a mut dyn ProgressListener<ShrinkProgress>,
     ended: bool,
 }
 
-impl Collector<(Candidate, Option<u128>, TrialResult)> for TrialCollector<'_> {
+impl JobResultCollector<(ShrinkCandidate, Option<u128>, ShrinkTrialResult)>
+    for ShrinkTrialCollector<'_>
+{
     fn done(
         &mut self,
         index: usize,
-        (candidate, key, trial): (Candidate, Option<u128>, TrialResult),
+        (candidate, key, trial): (ShrinkCandidate, Option<u128>, ShrinkTrialResult),
     ) {
         if self.found.is_some() || self.ended {
             return;

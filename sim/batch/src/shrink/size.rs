@@ -4,7 +4,7 @@ use rebound_sim::results::RunReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::candidate::{Candidate, list};
+use super::candidate::{ShrinkCandidate, list};
 
 /// The size of a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -25,7 +25,7 @@ pub struct RunSize {
 }
 
 /// Returns the size of a candidate, given its report.
-pub(super) fn of(run: &Candidate, report: &RunReport) -> RunSize {
+pub(super) fn of(run: &ShrinkCandidate, report: &RunReport) -> RunSize {
     let scenario = &run.scenario;
     let faults = list(&scenario["faults"], "may");
     RunSize {

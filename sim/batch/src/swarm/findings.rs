@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::SwarmOptions;
-use super::fuzzer::{ExecutedTrial, Fuzzer, signatures};
-use super::trial::Trial;
+use super::fuzzer::{ExecutedFaultTrial, Fuzzer, signatures};
+use super::trial::FaultSearchTrial;
 use crate::error::Error;
 use crate::pool::StopFlag;
 use crate::shrink;
@@ -90,7 +90,7 @@ const FEW_SETS: usize = 12;
 
 type FeatureSet = BTreeSet<&'static str>;
 
-fn needs(trial: &Trial) -> FeatureSet {
+fn needs(trial: &FaultSearchTrial) -> FeatureSet {
     (trial.added.iter().map(|injection| injection.feature.name())).collect()
 }
 
@@ -101,7 +101,7 @@ pub(super) struct FindingLog(BTreeMap<FindingSignature, FindingRecord>);
 struct FindingRecord {
     first_seed: u64,
     runs: u64,
-    ways: BTreeMap<FeatureSet, Trial>,
+    ways: BTreeMap<FeatureSet, FaultSearchTrial>,
 }
 
 impl FindingRecord {
@@ -112,7 +112,7 @@ impl FindingRecord {
 
     /// Returns `trial` with every known trigger set broken up, or `None` if this seed is not
     /// sampled.
-    fn without_known_sets(&self, seed: u64, trial: &Trial) -> Option<Trial> {
+    fn without_known_sets(&self, seed: u64, trial: &FaultSearchTrial) -> Option<FaultSearchTrial> {
         let is_unexplained = self.ways.len() < FEW_SETS && self.lacks(&needs(trial));
         if !is_unexplained && !seed.is_multiple_of(1 + self.runs / COMMON) {
             return None;
@@ -132,7 +132,7 @@ impl FindingRecord {
 }
 
 /// The signatures of a run's findings, each with a minimal trial if that may be a new trigger set.
-pub(super) struct MinimisedFindings(Vec<(FindingSignature, Option<Trial>)>);
+pub(super) struct MinimisedFindings(Vec<(FindingSignature, Option<FaultSearchTrial>)>);
 
 impl FindingLog {
     /// Minimises the findings of a run, until `stop` is set. A run with a new kind of finding is
@@ -144,7 +144,7 @@ impl FindingLog {
         &self,
         fuzzer: &Fuzzer,
         seed: u64,
-        executed: &ExecutedTrial,
+        executed: &ExecutedFaultTrial,
         stop: &StopFlag,
     ) -> Result<MinimisedFindings, Error> {
         let found = signatures(&executed.report);
@@ -154,7 +154,7 @@ impl FindingLog {
         }
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(executed.trial.clone(), found.clone())];
-        let mut reproduces = |trial: &Trial, same: &FindingSignature| {
+        let mut reproduces = |trial: &FaultSearchTrial, same: &FindingSignature| {
             let known = smaller.iter().position(|(one, _)| one.added == trial.added);
             if known.is_none() && stop.is_set() {
                 return false;

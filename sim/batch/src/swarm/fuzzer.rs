@@ -5,23 +5,23 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_generate::Draw;
-use rebound_generate::swarm::{InjectionTiming, Injector};
+use rebound_generate::swarm::{FaultInjector, InjectionTiming};
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 
 use super::corpus::Corpus;
 use super::coverage::{Coverage, CoverageSink, RunCoverage};
-use super::trial::Trial;
+use super::trial::FaultSearchTrial;
 use crate::error::Error;
 use crate::panics::catch_run_panic;
 
 /// The strategy by which a search times and places its injections.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Guide {
+pub enum FaultSearchStrategy {
     /// Uniformly at random. This is the baseline for the other strategies.
     Nothing,
     /// On failover triggers, with a few kinds of injection per run.
@@ -31,8 +31,8 @@ pub enum Guide {
 }
 
 /// An executed trial.
-pub(crate) struct ExecutedTrial {
-    pub trial: Trial,
+pub(crate) struct ExecutedFaultTrial {
+    pub trial: FaultSearchTrial,
     /// The scenario with the injections.
     pub plan: Arc<Plan>,
     pub report: RunReport,
@@ -52,8 +52,8 @@ pub(super) fn signatures(report: &RunReport) -> BTreeSet<FindingSignature> {
 pub(crate) struct Fuzzer {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
-    guide: Guide,
-    swarm: Injector,
+    guide: FaultSearchStrategy,
+    swarm: FaultInjector,
     /// The remaining seeds.
     seeds: Range<u64>,
     done: usize,
@@ -66,7 +66,7 @@ impl Fuzzer {
     pub(crate) fn new(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
-        guide: Guide,
+        guide: FaultSearchStrategy,
         budget: u32,
         seeds: Range<u64>,
     ) -> Fuzzer {
@@ -74,7 +74,7 @@ impl Fuzzer {
             plan: Arc::clone(plan),
             behaviour,
             guide,
-            swarm: Injector::new(plan, budget),
+            swarm: FaultInjector::new(plan, budget),
             seeds,
             done: 0,
             coverage: Coverage::default(),
@@ -85,7 +85,7 @@ impl Fuzzer {
 
     /// Returns the next seeds with their trials, which can run in parallel, or `None` at the end.
     /// Early rounds are short, because each run still teaches a lot.
-    pub(crate) fn round(&mut self) -> Option<Vec<(u64, Trial)>> {
+    pub(crate) fn round(&mut self) -> Option<Vec<(u64, FaultSearchTrial)>> {
         let size = (1 + self.done / 4).min(128);
         let seeds: Vec<u64> = self.seeds.by_ref().take(size).collect();
         self.done += seeds.len();
@@ -93,32 +93,36 @@ impl Fuzzer {
         (!seeds.is_empty()).then(|| trials.collect())
     }
 
-    fn trial(&mut self, seed: u64) -> Trial {
+    fn trial(&mut self, seed: u64) -> FaultSearchTrial {
         let draw = &mut Draw::of(seed, "swarm");
         let added = match self.guide {
-            Guide::Nothing => self.swarm.blind(InjectionTiming::Anywhere, draw),
-            Guide::Moments => self.swarm.blind(InjectionTiming::Moments, draw),
+            FaultSearchStrategy::Nothing => self.swarm.blind(InjectionTiming::Anywhere, draw),
+            FaultSearchStrategy::Moments => self.swarm.blind(InjectionTiming::Moments, draw),
             // Without fresh plain runs, every trial would start like the first seed.
-            Guide::Coverage if self.corpus.is_empty() || draw.once_in(16) => Vec::new(),
+            FaultSearchStrategy::Coverage if self.corpus.is_empty() || draw.once_in(16) => {
+                Vec::new()
+            }
             // Unguided runs cover the differences that abstract states ignore.
-            Guide::Coverage if draw.once_in(8) => self.swarm.blind(InjectionTiming::Anywhere, draw),
-            Guide::Coverage => match self.corpus.follow(&self.swarm, draw) {
+            FaultSearchStrategy::Coverage if draw.once_in(8) => {
+                self.swarm.blind(InjectionTiming::Anywhere, draw)
+            }
+            FaultSearchStrategy::Coverage => match self.corpus.follow(&self.swarm, draw) {
                 // An injection that waits for a trigger also hits under another seed.
-                Some(trial) if draw.once_in(5) => return Trial { seed, ..trial },
+                Some(trial) if draw.once_in(5) => return FaultSearchTrial { seed, ..trial },
                 Some(trial) => return trial,
                 None => Vec::new(),
             },
         };
         let entry = None;
-        Trial { added, seed, entry }
+        FaultSearchTrial { added, seed, entry }
     }
 
-    pub(super) fn scenario(&self, trial: &Trial) -> Value {
+    pub(super) fn scenario(&self, trial: &FaultSearchTrial) -> Value {
         self.swarm.scenario(&trial.added)
     }
 
     /// An injection that makes the scenario invalid is a bug in the generator.
-    fn plan(&self, trial: &Trial) -> Result<Arc<Plan>, Error> {
+    fn plan(&self, trial: &FaultSearchTrial) -> Result<Arc<Plan>, Error> {
         let text = self.scenario(trial).to_string();
         Ok(Arc::new(parse(&text, &self.plan.path)?))
     }
@@ -127,15 +131,15 @@ impl Fuzzer {
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn run(&self, trial: &Trial) -> Result<ExecutedTrial, Error> {
+    pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
         let plan = self.plan(trial)?;
         let executed = catch_run_panic(&plan, self.behaviour, trial.seed, || {
-            let mut runner = Runner::new(Arc::clone(&plan), self.behaviour);
+            let mut runner = ScenarioRunner::new(Arc::clone(&plan), self.behaviour);
             let mut sink = CoverageSink::new(&plan);
             let report = runner.run(trial.seed, &mut sink);
             let mut tally = SweepTally::default();
             tally.add_groups(runner.groups());
-            ExecutedTrial {
+            ExecutedFaultTrial {
                 trial: trial.clone(),
                 plan: Arc::clone(&plan),
                 report,
@@ -150,16 +154,16 @@ impl Fuzzer {
     ///
     /// # Errors
     /// If the model panics.
-    pub(super) fn report(&self, trial: &Trial) -> Result<RunReport, Error> {
+    pub(super) fn report(&self, trial: &FaultSearchTrial) -> Result<RunReport, Error> {
         let plan = self.plan(trial)?;
         catch_run_panic(&plan, self.behaviour, trial.seed, || {
-            Runner::new(Arc::clone(&plan), self.behaviour).run(trial.seed, &mut NoTrace)
+            ScenarioRunner::new(Arc::clone(&plan), self.behaviour).run(trial.seed, &mut NoTrace)
         })
     }
 
     /// Adds the minimised scenario to a panic's message, because the seed alone cannot reproduce
     /// it.
-    fn add_scenario_to_panic(&self, error: Error, trial: &Trial) -> Error {
+    fn add_scenario_to_panic(&self, error: Error, trial: &FaultSearchTrial) -> Error {
         let Error::Panicked { what, mut panic } = error else {
             return error;
         };
@@ -176,7 +180,7 @@ impl Fuzzer {
 
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point or a new kind
     /// of finding.
-    pub(crate) fn learn(&mut self, executed: &ExecutedTrial) -> bool {
+    pub(crate) fn learn(&mut self, executed: &ExecutedFaultTrial) -> bool {
         let known = self.found.len();
         self.found.extend(signatures(&executed.report));
         let is_new = self.coverage.add(&executed.visited.points) || self.found.len() > known;

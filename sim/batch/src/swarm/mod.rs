@@ -20,18 +20,18 @@ use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use coverage::{CoverageReport, Unvisited};
+pub use coverage::{CoverageReport, UncoveredEvents};
 pub use findings::{SwarmFinding, TriggerSet};
-pub use fuzzer::Guide;
+pub use fuzzer::FaultSearchStrategy;
 
 use crate::error::Error;
-use crate::observer::Observer;
-use crate::pool::{Collector, Pool, ResultOrder};
+use crate::observer::ProgressListener;
+use crate::pool::{JobResultCollector, Pool, ResultOrder};
 use crate::seeds::Seeds;
 use crate::sweep::{SweepProgress, sweep_of};
 use coverage::CoverageDomain;
 use findings::{FindingLog, MinimisedFindings};
-use fuzzer::{ExecutedTrial, Fuzzer};
+use fuzzer::{ExecutedFaultTrial, Fuzzer};
 
 #[doc(hidden)]
 pub use crate::compat::swarm::*;
@@ -48,7 +48,7 @@ pub struct SwarmOptions {
     /// The maximum number of injections per run.
     pub budget: u32,
     /// The strategy for choosing injections.
-    pub guide: Guide,
+    pub guide: FaultSearchStrategy,
     /// Ends the search after this many consecutive seeds without anything new.
     pub until_covered: Option<u64>,
     /// The number of worker threads.
@@ -101,7 +101,7 @@ pub struct SwarmResult {
 /// If a run is not deterministic, or the model panics.
 pub fn swarm(
     options: &SwarmOptions,
-    observer: &mut impl Observer<SweepProgress>,
+    observer: &mut impl ProgressListener<SweepProgress>,
 ) -> Result<SwarmResult, Error> {
     let mut fuzzer = Fuzzer::new(
         &options.plan,
@@ -159,7 +159,7 @@ struct SwarmCollector<'o, O> {
     /// The number of seeds since the last one that found something new.
     without_new: u64,
     /// The results of the current round, in the order of seeds.
-    round: Vec<(MinimisedFindings, ExecutedTrial)>,
+    round: Vec<(MinimisedFindings, ExecutedFaultTrial)>,
     progress: SweepProgress,
     began: Instant,
     max_time: Option<Duration>,
@@ -167,7 +167,7 @@ struct SwarmCollector<'o, O> {
     stopped: bool,
 }
 
-impl<O: Observer<SweepProgress>> SwarmCollector<'_, O> {
+impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
     fn is_covered(&self, options: &SwarmOptions) -> bool {
         options
             .until_covered
@@ -175,7 +175,7 @@ impl<O: Observer<SweepProgress>> SwarmCollector<'_, O> {
     }
 
     /// Adds the run of a seed. Seeds must be added in ascending order.
-    fn take(&mut self, seed: u64, executed: ExecutedTrial, fuzzer: &mut Fuzzer) {
+    fn take(&mut self, seed: u64, executed: ExecutedFaultTrial, fuzzer: &mut Fuzzer) {
         self.without_new = if fuzzer.learn(&executed) {
             0
         } else {
@@ -199,10 +199,10 @@ impl<O: Observer<SweepProgress>> SwarmCollector<'_, O> {
     }
 }
 
-impl<O: Observer<SweepProgress>> Collector<(MinimisedFindings, ExecutedTrial)>
+impl<O: ProgressListener<SweepProgress>> JobResultCollector<(MinimisedFindings, ExecutedFaultTrial)>
     for SwarmCollector<'_, O>
 {
-    fn done(&mut self, _: usize, (examined, executed): (MinimisedFindings, ExecutedTrial)) {
+    fn done(&mut self, _: usize, (examined, executed): (MinimisedFindings, ExecutedFaultTrial)) {
         self.progress.seeds += 1;
         self.progress.events += executed.report.events;
         self.progress.flagged += u64::from(executed.report.verdict == Verdict::Flagged);

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use super::*;
 
-pub(crate) fn options(seeds: &str, guide: Guide) -> SwarmOptions {
+pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> SwarmOptions {
     let text = r#"{
         "name": "small",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
@@ -34,7 +34,11 @@ pub(crate) fn options(seeds: &str, guide: Guide) -> SwarmOptions {
 
 #[test]
 fn threads_change_nothing() {
-    for guide in [Guide::Nothing, Guide::Moments, Guide::Coverage] {
+    for guide in [
+        FaultSearchStrategy::Nothing,
+        FaultSearchStrategy::Moments,
+        FaultSearchStrategy::Coverage,
+    ] {
         let one = options("5..45", guide);
         let three = SwarmOptions {
             threads: 3,
@@ -47,7 +51,7 @@ fn threads_change_nothing() {
 
 #[test]
 fn each_trigger_set_reproduces_its_finding() {
-    let found = swarm(&options("0..60", Guide::Coverage), &mut ()).expect("a search");
+    let found = swarm(&options("0..60", FaultSearchStrategy::Coverage), &mut ()).expect("a search");
     let finds = found.report.finds;
     assert!(finds.len() > 3, "{finds:?}");
     assert!(finds.iter().any(|find| find.ways.len() > 1));
@@ -57,7 +61,7 @@ fn each_trigger_set_reproduces_its_finding() {
             let plan = parse(&way.text(), "way.json").expect("a scenario");
             let seed = way.run_seed.parse().expect("a seed");
             let behaviour = plan.behaviour;
-            let report = Runner::new(Arc::new(plan), behaviour).run(seed, &mut NoTrace);
+            let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(seed, &mut NoTrace);
             assert!(find.same.find(&report).is_some(), "{}", way.text());
             let within =
                 |other: &&TriggerSet| other.needs.iter().all(|one| way.needs.contains(one));
@@ -70,7 +74,7 @@ fn each_trigger_set_reproduces_its_finding() {
 fn a_search_ends_when_nothing_is_new() {
     let options = SwarmOptions {
         until_covered: Some(15),
-        ..options("0..100000", Guide::Coverage)
+        ..options("0..100000", FaultSearchStrategy::Coverage)
     };
     let found = swarm(&options, &mut ()).expect("a search");
     assert!(found.complete);

@@ -1,21 +1,24 @@
 //! Trials and their minimisation.
 
-use rebound_generate::swarm::Injection;
+use rebound_generate::swarm::FaultInjection;
 
 /// The input of one run of a search.
 #[derive(Clone, Debug)]
-pub(crate) struct Trial {
+pub(crate) struct FaultSearchTrial {
     /// The injections.
-    pub added: Vec<Injection>,
+    pub added: Vec<FaultInjection>,
     /// The seed. A trial that returns to a corpus entry reuses that entry's seed.
     pub seed: u64,
     /// The index of the corpus entry to which the trial returns.
     pub entry: Option<usize>,
 }
 
-impl Trial {
+impl FaultSearchTrial {
     /// Removes injections while `is_same` holds, until no single one can be removed.
-    pub(super) fn minimise(mut self, mut is_same: impl FnMut(&Trial) -> bool) -> Trial {
+    pub(super) fn minimise(
+        mut self,
+        mut is_same: impl FnMut(&FaultSearchTrial) -> bool,
+    ) -> FaultSearchTrial {
         let mut left = self.added.len();
         while let Some(index) = left.checked_sub(1) {
             let mut fewer = self.clone();

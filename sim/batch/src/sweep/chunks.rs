@@ -9,16 +9,16 @@ const MAX_CHUNK: u64 = 16;
 
 /// An iterator over ranges of seeds. They get shorter toward the end, so that all threads finish
 /// together.
-pub(crate) struct Chunks {
+pub(crate) struct SeedChunks {
     ranges: VecDeque<Range<u64>>,
     /// The number of seeds in `ranges`.
     left: u64,
     threads: u64,
 }
 
-impl Chunks {
-    pub fn new(ranges: Vec<Range<u64>>, threads: usize) -> Chunks {
-        Chunks {
+impl SeedChunks {
+    pub fn new(ranges: Vec<Range<u64>>, threads: usize) -> SeedChunks {
+        SeedChunks {
             left: ranges.iter().map(|range| range.end - range.start).sum(),
             ranges: ranges.into(),
             threads: threads.max(1) as u64,
@@ -26,7 +26,7 @@ impl Chunks {
     }
 }
 
-impl Iterator for Chunks {
+impl Iterator for SeedChunks {
     type Item = Range<u64>;
 
     fn next(&mut self) -> Option<Range<u64>> {
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn every_seed_is_dealt_out_once() {
-        let chunks = Chunks::new(vec![0..40, 50..51, 60..1_000], 2);
+        let chunks = SeedChunks::new(vec![0..40, 50..51, 60..1_000], 2);
         let dealt: Vec<u64> = chunks.flatten().collect();
         let all: Vec<u64> = (0..40).chain(50..51).chain(60..1_000).collect();
         assert_eq!(dealt, all);
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn the_last_seeds_are_dealt_out_one_by_one() {
-        let chunks = Chunks::new(vec![0..400, 500..1_000], 2);
+        let chunks = SeedChunks::new(vec![0..400, 500..1_000], 2);
         let last = chunks.filter(|chunk| chunk.start >= 980);
         assert_eq!(last.count(), 20);
     }
@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn few_seeds_are_shared_by_all_threads() {
         let sizes = |seeds, threads| {
-            let mut chunks = Chunks::new(std::iter::once(0..seeds).collect(), threads);
+            let mut chunks = SeedChunks::new(std::iter::once(0..seeds).collect(), threads);
             chunks.next().map(|chunk| chunk.end - chunk.start)
         };
         assert_eq!(sizes(8, 4), Some(1));

@@ -3,33 +3,39 @@
 use std::sync::Arc;
 
 use rebound_sim::client::ClientEvent;
-use rebound_sim::results::{Buckets, DetailTally, RunBins, RunReport};
+use rebound_sim::results::{LogHistogram, RunBins, RunReport, SweepDetailTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use crate::compare::{Metric, MetricsSink};
 
 #[derive(Debug)]
-pub(crate) struct DetailSink {
+pub(crate) struct SweepDetailSink {
     measures: MetricsSink,
-    chains: Buckets,
-    bounces: Buckets,
+    chains: LogHistogram,
+    bounces: LogHistogram,
     redirects: RunBins,
 }
 
-impl DetailSink {
-    pub fn new(plan: &Arc<Plan>) -> DetailSink {
-        DetailSink {
+impl SweepDetailSink {
+    pub fn new(plan: &Arc<Plan>) -> SweepDetailSink {
+        SweepDetailSink {
             measures: MetricsSink::new(plan),
-            chains: Buckets::default(),
-            bounces: Buckets::default(),
+            chains: LogHistogram::default(),
+            bounces: LogHistogram::default(),
             redirects: RunBins::default(),
         }
     }
 
     /// Adds the run to `detail`. `report` must be that of the latest run of `runner`.
-    pub fn finish(self, seed: u64, report: &RunReport, runner: &Runner, detail: &mut DetailTally) {
+    pub fn finish(
+        self,
+        seed: u64,
+        report: &RunReport,
+        runner: &ScenarioRunner,
+        detail: &mut SweepDetailTally,
+    ) {
         detail.chains.merge(&self.chains);
         detail.bounces.merge(&self.bounces);
         detail.redirects.add(seed, &self.redirects);
@@ -41,7 +47,7 @@ impl DetailSink {
     }
 }
 
-impl Sink for DetailSink {
+impl Sink for SweepDetailSink {
     #[inline]
     fn record(&mut self, record: &Record) {
         self.measures.record(record);

@@ -19,13 +19,13 @@ use rebound_sim::valkey::Behaviour;
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
-use crate::observer::Observer;
-use crate::pool::{Collector, Pool, ResultOrder, available_threads};
+use crate::observer::ProgressListener;
+use crate::pool::{JobResultCollector, Pool, ResultOrder, available_threads};
 use crate::seeds::Seeds;
-use chunks::Chunks;
+use chunks::SeedChunks;
 
 pub(crate) use state::SavedSweep;
-use work::{ChunkResult, Counters, SweepWork};
+use work::{SeedChunkResult, SweepJobs, SweepProgressCounters};
 
 /// The options of [`sweep`].
 #[derive(Clone, Debug)]
@@ -101,14 +101,14 @@ pub struct SweepResult {
 /// that finished before the error are still saved.
 pub fn sweep(
     options: &SweepOptions,
-    observer: &mut impl Observer<SweepProgress>,
+    observer: &mut impl ProgressListener<SweepProgress>,
 ) -> Result<SweepResult, Error> {
     let checkpointer = Checkpointer::open(options.resume.as_deref(), SavedSweep::new(options))?;
     let threads = options.threads.min(memory_limit::max_worlds(&options.plan));
-    let chunks = Chunks::new(checkpointer.state.finished.gaps(&options.seeds.0), threads);
-    let work = SweepWork(options);
+    let chunks = SeedChunks::new(checkpointer.state.finished.gaps(&options.seeds.0), threads);
+    let work = SweepJobs(options);
     let mut collector = SweepCollector {
-        counters: &Counters::default(),
+        counters: &SweepProgressCounters::default(),
         began: Instant::now(),
         max_time: options.max_time,
         done_before: checkpointer.state.finished.count(),
@@ -140,14 +140,14 @@ pub fn sweep(
 /// The collector of a running sweep.
 struct SweepCollector<'a, O> {
     checkpointer: Checkpointer<SavedSweep>,
-    counters: &'a Counters,
+    counters: &'a SweepProgressCounters,
     began: Instant,
     max_time: Option<Duration>,
     done_before: u64,
     observer: &'a mut O,
 }
 
-impl<O: Observer<SweepProgress>> SweepCollector<'_, O> {
+impl<O: ProgressListener<SweepProgress>> SweepCollector<'_, O> {
     fn progress(&self) -> SweepProgress {
         let count = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
         SweepProgress {
@@ -160,8 +160,10 @@ impl<O: Observer<SweepProgress>> SweepCollector<'_, O> {
     }
 }
 
-impl<O: Observer<SweepProgress>> Collector<ChunkResult> for SweepCollector<'_, O> {
-    fn done(&mut self, _: usize, part: ChunkResult) {
+impl<O: ProgressListener<SweepProgress>> JobResultCollector<SeedChunkResult>
+    for SweepCollector<'_, O>
+{
+    fn done(&mut self, _: usize, part: SeedChunkResult) {
         let state = &mut self.checkpointer.state;
         state.finished.add(part.seeds);
         state.tally.merge(part.tally);
@@ -179,7 +181,7 @@ impl<O: Observer<SweepProgress>> Collector<ChunkResult> for SweepCollector<'_, O
 
 /// Repeats the seeds that the report names, each in a fresh world, so that the report never names a
 /// seed that does not reproduce.
-fn reproduce(work: &SweepWork<'_>, tally: &SweepTally, threads: usize) -> Result<(), Error> {
+fn reproduce(work: &SweepJobs<'_>, tally: &SweepTally, threads: usize) -> Result<(), Error> {
     let worst = tally.worst().iter().map(|ranked| &ranked.mark);
     let mut marks: Vec<_> = tally.flagged().iter().chain(worst).collect();
     marks.sort_unstable();

@@ -1,16 +1,16 @@
 //! The checkpointed state of a sweep.
 
 use rebound_sim::real::RealServersReport;
-use rebound_sim::results::{Buckets, SweepIdentity, SweepReport, SweepTally};
+use rebound_sim::results::{LogHistogram, SweepIdentity, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::SweepOptions;
-use crate::checkpoint::{CheckpointFile, SavedWork, ScenarioRef};
+use crate::checkpoint::{CheckpointFile, CheckpointedJobState, ScenarioRef};
 use crate::error::Error;
-use crate::ranges::Ranges;
+use crate::ranges::SeedRangeSet;
 use crate::seeds::Seeds;
 
 /// The options of a sweep and its results so far.
@@ -32,16 +32,16 @@ pub(crate) struct SavedSweep {
     pub verify: bool,
     pub detail: bool,
 
-    pub finished: Ranges,
+    pub finished: SeedRangeSet,
     /// The sum of the finished seeds.
     pub tally: SweepTally,
     /// Read and write outages of `--detail` in format version 1, whose tally has no client groups
     /// to derive them from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub outages: Option<[Buckets; 2]>,
+    pub outages: Option<[LogHistogram; 2]>,
 }
 
-impl SavedWork for SavedSweep {
+impl CheckpointedJobState for SavedSweep {
     const KIND: &str = "rebound.sweep-state";
     const JOB: &str = "sweep";
 
@@ -140,7 +140,7 @@ impl SavedSweep {
             part_of: options.part_of.clone(),
             verify: options.verify,
             detail: options.detail,
-            finished: Ranges::default(),
+            finished: SeedRangeSet::default(),
             tally: SweepTally::default(),
             outages: None,
         }

@@ -8,10 +8,10 @@ use rebound_sim::results::{RunReport, SweepTally, Verdict};
 
 use rebound_sim::trace::NoTrace;
 
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use super::SweepOptions;
-use super::detail::DetailSink;
+use super::detail::SweepDetailSink;
 use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::pool::{JobOutcome, StopFlag};
@@ -21,49 +21,49 @@ use crate::verify::{check_trace, mismatch};
 const VERIFY_EVERY: u64 = 64;
 
 /// The jobs of a sweep.
-pub(crate) struct SweepWork<'a>(pub &'a SweepOptions);
+pub(crate) struct SweepJobs<'a>(pub &'a SweepOptions);
 
 /// The progress counters that workers update.
 #[derive(Default)]
-pub(crate) struct Counters {
+pub(crate) struct SweepProgressCounters {
     pub seeds: AtomicU64,
     pub events: AtomicU64,
     pub flagged: AtomicU64,
 }
 
 /// The result of one job: the seeds that it ran, and their sum.
-pub(crate) struct ChunkResult {
+pub(crate) struct SeedChunkResult {
     pub seeds: Range<u64>,
     pub tally: SweepTally,
 }
 
-impl SweepWork<'_> {
-    pub fn runner(&self) -> Runner {
-        Runner::new(Arc::clone(&self.0.plan), self.0.behaviour)
+impl SweepJobs<'_> {
+    pub fn runner(&self) -> ScenarioRunner {
+        ScenarioRunner::new(Arc::clone(&self.0.plan), self.0.behaviour)
     }
 
     /// Runs the seeds of `chunk`, until one fails or `stop` is set.
     pub(crate) fn run_chunk(
         &self,
-        runner: &mut Runner,
+        runner: &mut ScenarioRunner,
         chunk: Range<u64>,
         stop: &StopFlag,
-        counters: &Counters,
-    ) -> JobOutcome<ChunkResult, Error> {
+        counters: &SweepProgressCounters,
+    ) -> JobOutcome<SeedChunkResult, Error> {
         let mut tally = SweepTally::default();
         let mut seed = chunk.start;
         while seed < chunk.end && !stop.is_set() {
             if let Err(error) = self.run_seed(runner, seed, &mut tally, counters) {
                 let seeds = chunk.start..seed;
-                return JobOutcome::Partly(ChunkResult { seeds, tally }, error);
+                return JobOutcome::Partly(SeedChunkResult { seeds, tally }, error);
             }
             seed += 1;
         }
         let seeds = chunk.start..seed;
-        JobOutcome::Done(ChunkResult { seeds, tally })
+        JobOutcome::Done(SeedChunkResult { seeds, tally })
     }
 
-    fn run(&self, runner: &mut Runner, seed: u64) -> Result<RunReport, Error> {
+    fn run(&self, runner: &mut ScenarioRunner, seed: u64) -> Result<RunReport, Error> {
         catch_run_panic(&self.0.plan, self.0.behaviour, seed, || {
             runner.run(seed, &mut NoTrace)
         })
@@ -71,14 +71,14 @@ impl SweepWork<'_> {
 
     fn run_seed(
         &self,
-        runner: &mut Runner,
+        runner: &mut ScenarioRunner,
         seed: u64,
         tally: &mut SweepTally,
-        counters: &Counters,
+        counters: &SweepProgressCounters,
     ) -> Result<(), Error> {
         let report = if self.0.detail {
             catch_run_panic(&self.0.plan, self.0.behaviour, seed, || {
-                let mut sink = DetailSink::new(&self.0.plan);
+                let mut sink = SweepDetailSink::new(&self.0.plan);
                 let report = runner.run(seed, &mut sink);
                 sink.finish(seed, &report, runner, tally.detail_mut());
                 report

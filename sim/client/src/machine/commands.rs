@@ -9,10 +9,10 @@ use crate::policy::{
     DisconnectAction, PipelineRetry, RedirectAction, RefreshTrigger, TimeoutAction,
 };
 use crate::spec::ClientSpec;
-use crate::tables::batches::{BatchState, WakeAction};
-use crate::tables::pool::ConnClass;
+use crate::tables::batches::{AfterBackoffAction, BatchState};
+use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::{Duration, Time};
-use rebound_server::valkey::{Command, Request, Tag};
+use rebound_server::valkey::{Command, Request, RequestTag};
 
 /// The worker index of a command that belongs to an open loop or renews a subscription.
 pub(super) const NO_WORKER: u16 = u16::MAX;
@@ -51,7 +51,9 @@ impl Client {
         if count == 0 || self.draining {
             return;
         }
-        let batch = self.batches.take(ConnClass::Shared, self.primary, ctx.now);
+        let batch = self
+            .batches
+            .take(ConnectionPurpose::Shared, self.primary, ctx.now);
         for index in 0..count {
             let generated = next(ctx);
             if index == 0 && worker != NO_WORKER {
@@ -61,7 +63,7 @@ impl Client {
             }
             self.add(spec, ctx, batch, generated, worker, wanted_at);
             if count == 1 {
-                self.batches.at(batch).class = ConnClass::of(generated.kind);
+                self.batches.at(batch).class = ConnectionPurpose::of(generated.kind);
             }
         }
         let entry = self.batches.at(batch);
@@ -161,7 +163,7 @@ impl Client {
         if std::mem::take(&mut entry.asking) {
             let first = entry.members[entry.first];
             let request = Request {
-                tag: Tag::ahead_of(self.in_flight[first as usize].number),
+                tag: RequestTag::ahead_of(self.in_flight[first as usize].number),
                 command: Command::Asking,
             };
             ctx.effects.push(Effect::Send(ConnSlot(slot), request));
@@ -170,7 +172,7 @@ impl Client {
         let mut expected = 0;
         for place in &entry.members[entry.first..] {
             let member = &self.in_flight[*place as usize];
-            let tag = Tag::command(member.number);
+            let tag = RequestTag::command(member.number);
             let mut say = |command| {
                 expected += 1;
                 ctx.effects
@@ -222,7 +224,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         wait: Duration,
-        next: WakeAction,
+        next: AfterBackoffAction,
     ) {
         if wait == Duration::ZERO {
             self.resume(spec, ctx, batch, next);
@@ -233,11 +235,17 @@ impl Client {
     }
 
     #[inline]
-    fn resume(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16, next: WakeAction) {
+    fn resume(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        next: AfterBackoffAction,
+    ) {
         match next {
-            WakeAction::Follow(to) => self.follow(spec, ctx, batch, to),
-            WakeAction::Resend => self.resend(spec, ctx, batch),
-            WakeAction::Retry | WakeAction::Dial => self.dispatch(spec, ctx, batch),
+            AfterBackoffAction::Follow(to) => self.follow(spec, ctx, batch, to),
+            AfterBackoffAction::Resend => self.resend(spec, ctx, batch),
+            AfterBackoffAction::Retry | AfterBackoffAction::Dial => self.dispatch(spec, ctx, batch),
         }
     }
 
@@ -245,7 +253,9 @@ impl Client {
     fn on_reply_timeout(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
         let entry = self.batches.at(batch);
         let slot = entry.slot;
-        if spec.policy.on_timeout == TimeoutAction::Close || entry.class != ConnClass::Shared {
+        if spec.policy.on_timeout == TimeoutAction::Close
+            || entry.class != ConnectionPurpose::Shared
+        {
             self.close_after_timeout(spec, ctx, slot, Some(batch));
             return;
         }
@@ -355,7 +365,7 @@ impl Client {
         let wait = backoff.wait(failures - 1, "dial-wait", ctx);
         let unsent_deadline = policy.unsent_deadline(self.batches.at(batch).issued_at);
         let wait = wait.min(unsent_deadline.since(ctx.now));
-        self.sleep(spec, ctx, batch, wait, WakeAction::Dial);
+        self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Dial);
     }
 
     /// Resends or fails a batch whose connection closed before all replies arrived.
@@ -379,7 +389,7 @@ impl Client {
                 .wait(entry.resends, "resend-wait", ctx);
             entry.resends = entry.resends.saturating_add(1);
             entry.cause = cause;
-            self.sleep(spec, ctx, batch, wait, WakeAction::Resend);
+            self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Resend);
         } else {
             self.fail(ctx, batch, cause);
         }

@@ -6,9 +6,9 @@ use crate::interface::{ConnSlot, Context, Effect};
 use crate::policy::{QueryConnection, RedirectConnection, RefreshTrigger};
 use crate::spec::ClientSpec;
 use crate::tables::batches::BatchState;
-use crate::tables::pool::{ConnClass, ConnState};
+use crate::tables::pool::{ConnState, ConnectionPurpose};
 use rebound_engine::{Duration, Time};
-use rebound_server::valkey::{Addr, AddressBook, Command, NodeId, Request, Tag};
+use rebound_server::valkey::{Addr, AddressBook, Command, NodeId, Request, RequestTag};
 
 impl Client {
     /// Starts a connection attempt and returns its slot.
@@ -16,7 +16,7 @@ impl Client {
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
-        class: ConnClass,
+        class: ConnectionPurpose,
         addr: Addr,
     ) -> u32 {
         let slot = self
@@ -38,13 +38,15 @@ impl Client {
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
-        class: ConnClass,
+        class: ConnectionPurpose,
         addr: Addr,
     ) -> u32 {
         let most = match class {
-            ConnClass::Shared => u32::from(spec.workload.connections),
-            ConnClass::Subscriber | ConnClass::Queries => 1,
-            ConnClass::Blocking | ConnClass::Move | ConnClass::Events => u32::MAX,
+            ConnectionPurpose::Shared => u32::from(spec.workload.connections),
+            ConnectionPurpose::Subscriber | ConnectionPurpose::Queries => 1,
+            ConnectionPurpose::Blocking | ConnectionPurpose::Move | ConnectionPurpose::Events => {
+                u32::MAX
+            }
         };
         let chosen = self.conns.choose((class, addr), most);
         chosen.unwrap_or_else(|| self.dial(spec, ctx, class, addr))
@@ -65,9 +67,9 @@ impl Client {
             }
         };
         let class = if shared {
-            ConnClass::Shared
+            ConnectionPurpose::Shared
         } else {
-            ConnClass::Queries
+            ConnectionPurpose::Queries
         };
         self.connection_to(spec, ctx, class, addr)
     }
@@ -75,7 +77,7 @@ impl Client {
     /// Closes the connection of an answered query, if it was opened for that query alone.
     pub(super) fn finish_query(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
         if spec.policy.ask_over != QueryConnection::Own
-            && self.conns.at(slot).class == ConnClass::Queries
+            && self.conns.at(slot).class == ConnectionPurpose::Queries
         {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.conns.release(slot);
@@ -131,7 +133,7 @@ impl Client {
         if std::mem::take(&mut self.conns.at(slot).asks_topology) {
             self.send_topology_query(spec, ctx, slot);
         }
-        if self.conns.at(slot).class == ConnClass::Events {
+        if self.conns.at(slot).class == ConnectionPurpose::Events {
             self.subscribe_to_events(ctx, slot);
         }
         self.flush(spec, ctx, slot);
@@ -152,7 +154,13 @@ impl Client {
         }
     }
 
-    pub(super) fn send(&mut self, ctx: &mut Context<'_>, slot: u32, tag: Tag, command: Command) {
+    pub(super) fn send(
+        &mut self,
+        ctx: &mut Context<'_>,
+        slot: u32,
+        tag: RequestTag,
+        command: Command,
+    ) {
         ctx.effects
             .push(Effect::Send(ConnSlot(slot), Request { tag, command }));
     }
@@ -245,7 +253,7 @@ impl Client {
         let (addr, class) = (conn.addr, conn.class);
         self.conns.release(slot);
         self.doubt_primary(spec, addr);
-        if class == ConnClass::Events {
+        if class == ConnectionPurpose::Events {
             self.on_events_lost(ctx.now);
         }
     }
@@ -315,8 +323,8 @@ impl Client {
         let mut passed = 0;
         while let Some(slot) = self.conns.next_pooled(&mut passed) {
             let conn = self.conns.at(slot);
-            let borrowed = keeps_subscriptions && conn.class == ConnClass::Subscriber;
-            if Some(slot) == kept || conn.class == ConnClass::Move || borrowed {
+            let borrowed = keeps_subscriptions && conn.class == ConnectionPurpose::Subscriber;
+            if Some(slot) == kept || conn.class == ConnectionPurpose::Move || borrowed {
                 continue;
             }
             displaced.extend(conn.waiting.drain(..));

@@ -8,14 +8,14 @@ use crate::event::CommandOutcome;
 use crate::interface::Context;
 use crate::policy::{Backoff, DisconnectAction};
 use crate::spec::ClientSpec;
-use crate::tables::batches::ParkReason;
+use crate::tables::batches::BatchWaitReason;
 use crate::tables::pool::ConnState;
 use rebound_engine::Time;
 use rebound_server::valkey::{Addr, Reply, Role};
 
 /// The reason for a probe.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) enum ProbeGoal {
+pub(super) enum PrimaryProbeReason {
     #[default]
     None,
     /// Checks that the primary still is the primary.
@@ -27,7 +27,7 @@ pub(super) enum ProbeGoal {
 /// The state of the current probe.
 #[derive(Copy, Clone, Debug, Hash)]
 pub(super) struct PrimaryProbe {
-    pub goal: ProbeGoal,
+    pub goal: PrimaryProbeReason,
     /// The node or Sentinel to query.
     pub addr: Addr,
     /// The connection of the query, once it has been sent.
@@ -44,7 +44,7 @@ pub(super) struct PrimaryProbe {
 impl Default for PrimaryProbe {
     fn default() -> Self {
         PrimaryProbe {
-            goal: ProbeGoal::None,
+            goal: PrimaryProbeReason::None,
             addr: Addr(0),
             slot: None,
             tries: 0,
@@ -59,8 +59,8 @@ impl Client {
     /// Returns the probe's next deadline.
     pub(super) fn probe_due(&self) -> Time {
         match self.probe.goal {
-            ProbeGoal::None => self.probe.refresh_at,
-            ProbeGoal::Refresh | ProbeGoal::Search { .. } => self.probe.deadline,
+            PrimaryProbeReason::None => self.probe.refresh_at,
+            PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. } => self.probe.deadline,
         }
     }
 
@@ -69,8 +69,8 @@ impl Client {
             return;
         }
         match self.probe.goal {
-            ProbeGoal::None => {
-                self.probe.goal = ProbeGoal::Refresh;
+            PrimaryProbeReason::None => {
+                self.probe.goal = PrimaryProbeReason::Refresh;
                 self.probe.tries = 0;
                 self.probe.addr = match spec.policy.sentinel {
                     Some(_) => self.first_probe_target(spec),
@@ -78,10 +78,12 @@ impl Client {
                 };
                 self.start_probe_query(spec, ctx);
             }
-            ProbeGoal::Refresh | ProbeGoal::Search { .. } if self.probe.backing_off => {
+            PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. }
+                if self.probe.backing_off =>
+            {
                 self.start_probe_query(spec, ctx);
             }
-            ProbeGoal::Refresh | ProbeGoal::Search { .. } => {
+            PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. } => {
                 // The reply timed out. Closing the connection fails the probe.
                 if let Some(slot) = self.probe.slot {
                     self.close_after_timeout(spec, ctx, slot, None);
@@ -100,10 +102,10 @@ impl Client {
         attempts: u32,
         backoff: Backoff,
     ) {
-        if matches!(self.probe.goal, ProbeGoal::Search { .. }) {
+        if matches!(self.probe.goal, PrimaryProbeReason::Search { .. }) {
             return;
         }
-        self.probe.goal = ProbeGoal::Search { attempts, backoff };
+        self.probe.goal = PrimaryProbeReason::Search { attempts, backoff };
         self.probe.tries = 0;
         self.probe.addr = self.first_probe_target(spec);
         self.start_probe_query(spec, ctx);
@@ -123,7 +125,7 @@ impl Client {
             DisconnectAction::Rediscover { attempts, backoff } => {
                 let entry = self.batches.at(batch);
                 entry.cause = cause;
-                self.batches.park(batch, ParkReason::Primary);
+                self.batches.park(batch, BatchWaitReason::Primary);
                 self.start_search(spec, ctx, attempts, backoff);
                 true
             }
@@ -147,7 +149,9 @@ impl Client {
 
     /// Sends the probe's query on a ready connection.
     pub(super) fn send_probe_query(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
-        if self.probe.goal == ProbeGoal::None || self.conns.at(slot).addr != self.probe.addr {
+        if self.probe.goal == PrimaryProbeReason::None
+            || self.conns.at(slot).addr != self.probe.addr
+        {
             return;
         }
         self.discard_open_multi(ctx, slot);
@@ -192,20 +196,26 @@ impl Client {
         }
         let by_sentinel = spec.policy.sentinel.is_some();
         match (self.probe.goal, reported) {
-            (ProbeGoal::None, _) => {}
-            (ProbeGoal::Refresh, Some((Role::Primary, _))) if by_sentinel => {
+            (PrimaryProbeReason::None, _) => {}
+            (PrimaryProbeReason::Refresh, Some((Role::Primary, _))) if by_sentinel => {
                 self.adopt_primary(spec, ctx);
             }
-            (ProbeGoal::Refresh, Some(_)) if by_sentinel => self.on_probe_failed(spec, ctx),
-            (ProbeGoal::Refresh, Some((Role::Replica, Some(primary)))) => {
+            (PrimaryProbeReason::Refresh, Some(_)) if by_sentinel => {
+                self.on_probe_failed(spec, ctx)
+            }
+            (PrimaryProbeReason::Refresh, Some((Role::Replica, Some(primary)))) => {
                 self.primary = primary;
                 self.probe.addr = primary;
                 let wait = spec.policy.refresh_delay;
                 self.schedule_probe(ctx, wait);
             }
-            (ProbeGoal::Refresh, Some(_)) => self.finish_probe(spec, ctx.now),
-            (ProbeGoal::Search { .. }, Some((Role::Primary, _))) => self.adopt_primary(spec, ctx),
-            (ProbeGoal::Refresh | ProbeGoal::Search { .. }, _) => self.on_probe_failed(spec, ctx),
+            (PrimaryProbeReason::Refresh, Some(_)) => self.finish_probe(spec, ctx.now),
+            (PrimaryProbeReason::Search { .. }, Some((Role::Primary, _))) => {
+                self.adopt_primary(spec, ctx)
+            }
+            (PrimaryProbeReason::Refresh | PrimaryProbeReason::Search { .. }, _) => {
+                self.on_probe_failed(spec, ctx)
+            }
         }
     }
 
@@ -213,8 +223,8 @@ impl Client {
     pub(super) fn on_probe_failed(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         self.probe.slot = None;
         match self.probe.goal {
-            ProbeGoal::None => {}
-            ProbeGoal::Refresh => {
+            PrimaryProbeReason::None => {}
+            PrimaryProbeReason::Refresh => {
                 self.probe.addr = match spec.policy.sentinel {
                     Some(_) => {
                         let last = self.probe.addr;
@@ -226,7 +236,7 @@ impl Client {
                 let wait = spec.policy.dial_backoff;
                 self.schedule_probe(ctx, wait);
             }
-            ProbeGoal::Search { attempts, backoff } => {
+            PrimaryProbeReason::Search { attempts, backoff } => {
                 if let Some(next) = self.next_probe_target(spec, self.probe.addr) {
                     self.probe.addr = next;
                     self.schedule_probe(ctx, Backoff::NONE);
@@ -248,7 +258,7 @@ impl Client {
     /// node that refuses connections cannot cause unbounded recursion.
     pub(super) fn schedule_probe(&mut self, ctx: &mut Context<'_>, backoff: Backoff) {
         let wait = backoff.wait(self.probe.tries, "probe-wait", ctx);
-        if self.probe.goal == ProbeGoal::Refresh {
+        if self.probe.goal == PrimaryProbeReason::Refresh {
             self.probe.tries = self.probe.tries.saturating_add(1);
         }
         self.probe.backing_off = true;
@@ -256,7 +266,7 @@ impl Client {
     }
 
     pub(super) fn finish_probe(&mut self, spec: &ClientSpec, now: Time) {
-        self.probe.goal = ProbeGoal::None;
+        self.probe.goal = PrimaryProbeReason::None;
         self.probe.tries = 0;
         self.probe.refresh_at = match spec.policy.refresh {
             Some(period) if !self.draining => now + period,
@@ -267,7 +277,7 @@ impl Client {
     /// Ends a search: the parked batches are sent to the primary, or fail if none was `found`.
     pub(super) fn finish_search(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, found: bool) {
         let mut left = self.batches.all();
-        while let Some(batch) = self.batches.unpark(&mut left, ParkReason::Primary) {
+        while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Primary) {
             let entry = self.batches.at(batch);
             entry.addr = self.primary;
             let cause = entry.cause;
@@ -282,8 +292,8 @@ impl Client {
     /// Stops periodic refreshes. A running search continues.
     pub(super) fn stop_probe_refresh(&mut self) {
         self.probe.refresh_at = Time::NEVER;
-        if self.probe.goal == ProbeGoal::Refresh {
-            self.probe.goal = ProbeGoal::None;
+        if self.probe.goal == PrimaryProbeReason::Refresh {
+            self.probe.goal = PrimaryProbeReason::None;
             self.probe.slot = None;
         }
     }

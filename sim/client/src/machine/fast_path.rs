@@ -10,20 +10,20 @@ use super::generate::{CommandBody, GeneratedCommand, generate};
 use super::in_flight::{CommandResult, InFlightCommand};
 use super::replies::{classify_reply, read_result};
 use super::routing::RoutingKey;
-use super::{Client, PendingCommand, WaitReason, Worker};
+use super::{Client, PendingCommand, WaitReason, WorkloadWorker};
 use crate::event::{ClientEvent, CommandOutcome};
 use crate::interface::{ConnSlot, Context, Effect, Input};
 use crate::spec::ClientSpec;
-use crate::tables::pool::{ConnClass, ConnState};
+use crate::tables::pool::{ConnState, ConnectionPurpose};
 use rebound_engine::{Duration, Time};
-use rebound_server::valkey::{Addr, Reply, Request, Tag};
+use rebound_server::valkey::{Addr, Reply, Request, RequestTag};
 
 /// The only worker.
 const WORKER: u16 = 0;
 
 /// The state that a client on the fast path keeps outside its tables.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct FastPath {
+pub(super) struct ClientFastPath {
     /// The earliest of the client's other timers.
     other_timers: Time,
     /// The earliest reply deadline set so far, even if that command has completed.
@@ -33,12 +33,12 @@ pub(super) struct FastPath {
     /// The command that waits for its reply.
     open: Option<GeneratedCommand>,
     /// The connection of the latest command.
-    conn: Option<IdleConn>,
+    conn: Option<IdleConnection>,
 }
 
 /// A ready connection that nothing else uses.
 #[derive(Copy, Clone, Debug, Hash)]
-struct IdleConn {
+struct IdleConnection {
     slot: ConnSlot,
     addr: Addr,
     node: Addr,
@@ -51,7 +51,7 @@ pub struct FastPathEffects {
     pub wake_at: Option<Time>,
 }
 
-impl FastPath {
+impl ClientFastPath {
     /// Returns the earliest timer other than the worker's.
     #[inline]
     fn until(&self) -> Time {
@@ -97,7 +97,7 @@ impl Client {
             && let Some((issue_at, _)) = self.worker_timers.pop_due(Time::NEVER)
         {
             let earliest_deadline = std::mem::replace(&mut self.batches.earliest, Time::NEVER);
-            self.fast_path = Some(FastPath {
+            self.fast_path = Some(ClientFastPath {
                 other_timers: self.next_due(),
                 earliest_deadline,
                 issue_at,
@@ -118,13 +118,13 @@ impl Client {
         let Some((generated, conn)) = fast_path.open.zip(fast_path.conn) else {
             return self.worker_timers.push(fast_path.issue_at, WORKER);
         };
-        self.workers[usize::from(WORKER)] = Worker {
+        self.workers[usize::from(WORKER)] = WorkloadWorker {
             remaining: 1,
             think: generated.think,
         };
         let batch = self
             .batches
-            .take(ConnClass::Shared, conn.addr, fast_path.issue_at);
+            .take(ConnectionPurpose::Shared, conn.addr, fast_path.issue_at);
         self.enter(
             batch,
             fast_path.command(self.latest_number(), &generated, self.primary),
@@ -195,8 +195,8 @@ impl Client {
         ctx: &Context<'_>,
         generated: &GeneratedCommand,
     ) -> Option<FastPathEffects> {
-        let (CommandBody::Single(command), ConnClass::Shared) =
-            (generated.body, ConnClass::of(generated.kind))
+        let (CommandBody::Single(command), ConnectionPurpose::Shared) =
+            (generated.body, ConnectionPurpose::of(generated.kind))
         else {
             return None;
         };
@@ -221,7 +221,7 @@ impl Client {
         fast_path.conn = Some(conn);
         self.issued += 1;
         self.open += 1;
-        let (tag, until) = (Tag::command(number), fast_path.until());
+        let (tag, until) = (RequestTag::command(number), fast_path.until());
         Some(FastPathEffects {
             note: fast_path
                 .command(number, generated, self.primary)
@@ -250,7 +250,7 @@ impl Client {
         &mut self,
         now: Time,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         reply: &Reply,
     ) -> Option<FastPathEffects> {
         let number = self.latest_number();
@@ -280,12 +280,12 @@ impl Client {
 
     /// Returns the connection that a command to `addr` would use, if it can be sent immediately.
     #[inline(never)]
-    fn idle_connection(&self, addr: Addr) -> Option<IdleConn> {
+    fn idle_connection(&self, addr: Addr) -> Option<IdleConnection> {
         let mut pool = self.conns.pooled();
         let (slot, conn) =
-            pool.find(|(_, conn)| conn.addr == addr && conn.class == ConnClass::Shared)?;
+            pool.find(|(_, conn)| conn.addr == addr && conn.class == ConnectionPurpose::Shared)?;
         let is_used = !conn.is_idle() || conn.held || conn.dirty;
-        (conn.state == ConnState::Ready && !is_used).then_some(IdleConn {
+        (conn.state == ConnState::Ready && !is_used).then_some(IdleConnection {
             slot: ConnSlot(slot),
             addr,
             node: conn.node,

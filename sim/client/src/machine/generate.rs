@@ -6,7 +6,7 @@
 use crate::event::WriteRange;
 use crate::interface::{ClientId, Context};
 use crate::spec::ClientSpec;
-use crate::workload::{MixCommand, Workload};
+use crate::workload::{Workload, WorkloadCommandKind};
 use rebound_engine::Duration;
 use rebound_server::valkey::{Command, CommandKind, HashSlot, Script, WriteId};
 
@@ -86,21 +86,21 @@ pub(super) fn generate(
     };
     let string = strings.wrapping_add(key);
     let (body, named) = match kind {
-        MixCommand::Get => (Command::Get(string).into(), Some(string)),
-        MixCommand::Set => (Command::Set(string, one()).into(), Some(string)),
-        MixCommand::Incr => {
+        WorkloadCommandKind::Get => (Command::Get(string).into(), Some(string)),
+        WorkloadCommandKind::Set => (Command::Set(string, one()).into(), Some(string)),
+        WorkloadCommandKind::Incr => {
             let counter = counters.wrapping_add(key);
             (Command::Incr(counter, one()).into(), Some(counter))
         }
-        MixCommand::Del => (Command::Del(string, one()).into(), Some(string)),
-        MixCommand::MGet => {
+        WorkloadCommandKind::Del => (Command::Del(string, one()).into(), Some(string)),
+        WorkloadCommandKind::MGet => {
             let count = u32::from(workload.mget_keys);
             let free = strings.wrapping_add(key.min(workload.keys.saturating_sub(count)));
             let from = first_key_with_tag(spec, strings, key, count, free);
             let more = workload.mget_keys - 1;
             (Command::MGet(from, more).into(), Some(from))
         }
-        MixCommand::BlPop => {
+        WorkloadCommandKind::BlPop => {
             let list = lists.wrapping_add(key);
             let pop = Command::BlPop {
                 key: list,
@@ -109,19 +109,19 @@ pub(super) fn generate(
             };
             (pop.into(), Some(list))
         }
-        MixCommand::LPush => {
+        WorkloadCommandKind::LPush => {
             let list = lists.wrapping_add(key);
             (Command::LPush(list, one()).into(), Some(list))
         }
-        MixCommand::Subscribe => (Command::Subscribe(key).into(), None),
-        MixCommand::Publish => (Command::Publish(key).into(), None),
-        MixCommand::Ping => (Command::Ping.into(), None),
-        MixCommand::Eval => (Command::Script(Script::Get, string).into(), Some(string)),
-        MixCommand::EvalSet => {
+        WorkloadCommandKind::Subscribe => (Command::Subscribe(key).into(), None),
+        WorkloadCommandKind::Publish => (Command::Publish(key).into(), None),
+        WorkloadCommandKind::Ping => (Command::Ping.into(), None),
+        WorkloadCommandKind::Eval => (Command::Script(Script::Get, string).into(), Some(string)),
+        WorkloadCommandKind::EvalSet => {
             let set = Script::Set(one());
             (Command::Script(set, string).into(), Some(string))
         }
-        MixCommand::Multi => {
+        WorkloadCommandKind::Multi => {
             count = workload.transaction_writes();
             let size = u32::from(workload.transaction_size);
             let from = first_key_with_tag(spec, strings, key, size, string);

@@ -24,26 +24,28 @@ pub use self::prefetch::PrefetchDepth;
 
 use self::commands::NO_WORKER;
 use self::discovery::PrimaryProbe;
-use self::fast_path::FastPath;
+use self::fast_path::ClientFastPath;
 use self::in_flight::InFlightCommand;
-use self::replies::PendingMove;
+use self::replies::PendingRedirectMove;
 use self::sentinels::SentinelDiscovery;
 use self::subscriptions::Subscription;
 use self::topology::TopologyState;
 use crate::event::ClientEvent;
 use crate::interface::{ClientId, Context, Effect, Input};
 use crate::spec::ClientSpec;
-use crate::tables::batches::{BatchState, BatchTable, CommandBatch, ParkReason, WakeAction};
+use crate::tables::batches::{
+    AfterBackoffAction, BatchState, BatchTable, BatchWaitReason, CommandBatch,
+};
 use crate::tables::command_index::CommandIndex;
-use crate::tables::pool::{ConnClass, ConnPool, ConnState};
-use crate::tables::timers::{WakeUps, WorkerTimers};
-use crate::workload::Pace;
+use crate::tables::pool::{ConnPool, ConnState, ConnectionPurpose};
+use crate::tables::timers::{PendingWakeUps, WorkerTimers};
+use crate::workload::WorkloadPace;
 use rebound_engine::{Duration, Time};
-use rebound_server::valkey::{Addr, AddressBook, CommandKind, Epoch, Reply, Tag};
+use rebound_server::valkey::{Addr, AddressBook, CommandKind, Epoch, Reply, RequestTag};
 
 /// A worker of a closed loop.
 #[derive(Copy, Clone, Debug, Default, Hash)]
-struct Worker {
+struct WorkloadWorker {
     /// The number of unfinished commands in its pipeline.
     pub remaining: u16,
     /// The think time after the pipeline.
@@ -66,8 +68,8 @@ enum InternalRequest {
 }
 
 impl InternalRequest {
-    const fn tag(self) -> Tag {
-        Tag::own(self as u32)
+    const fn tag(self) -> RequestTag {
+        RequestTag::own(self as u32)
     }
 }
 
@@ -78,12 +80,12 @@ pub struct Client {
     id: ClientId,
     open: u32,
     primary: Addr,
-    fast_path: Option<FastPath>,
+    fast_path: Option<ClientFastPath>,
     /// The slot map and its refresh, in a cluster.
     topology: Option<Box<TopologyState>>,
     /// The number of commands issued so far.
     pub(crate) issued: u64,
-    wake_ups: WakeUps,
+    wake_ups: PendingWakeUps,
     /// The number of those that the library issued to renew a subscription.
     pub(crate) renewed: u64,
     /// The epoch and target of the last followed redirect that had an epoch.
@@ -95,10 +97,10 @@ pub struct Client {
     batches: BatchTable,
     command_index: CommandIndex,
     conns: ConnPool,
-    moving: Option<PendingMove>,
+    moving: Option<PendingRedirectMove>,
     probe: PrimaryProbe,
     sentinels: SentinelDiscovery,
-    workers: Vec<Worker>,
+    workers: Vec<WorkloadWorker>,
     worker_timers: WorkerTimers,
     /// The next arrival of an open loop.
     arrival: Time,
@@ -218,7 +220,7 @@ impl Client {
             worker_timers: WorkerTimers::default(),
             arrival: Time::NEVER,
             backlog: VecDeque::new(),
-            wake_ups: WakeUps::default(),
+            wake_ups: PendingWakeUps::default(),
         }
     }
 
@@ -327,17 +329,18 @@ impl Client {
             self.join_cluster(spec, ctx);
         } else if spec.policy.warm_up {
             for node in 0..spec.nodes {
-                self.dial(spec, ctx, ConnClass::Shared, Addr(node));
+                self.dial(spec, ctx, ConnectionPurpose::Shared, Addr(node));
             }
         }
         match spec.workload.pace {
-            Pace::Closed { workers, .. } => {
-                self.workers.resize(usize::from(workers), Worker::default());
+            WorkloadPace::Closed { workers, .. } => {
+                self.workers
+                    .resize(usize::from(workers), WorkloadWorker::default());
                 for worker in 0..workers {
                     self.worker_timers.push(ctx.now, worker);
                 }
             }
-            Pace::Open { .. } => self.arrival = self.next_arrival(spec, ctx),
+            WorkloadPace::Open { .. } => self.arrival = self.next_arrival(spec, ctx),
         }
     }
 
@@ -353,7 +356,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         slot: u32,
-        tag: Tag,
+        tag: RequestTag,
         reply: Reply,
     ) {
         if !self.conns.is_used(slot) {
@@ -410,7 +413,7 @@ impl Client {
         self.run_probe(spec, ctx);
         self.run_topology(spec, ctx);
         self.run_sentinel_events(spec, ctx);
-        if let Pace::Open { max_open, .. } = spec.workload.pace {
+        if let WorkloadPace::Open { max_open, .. } = spec.workload.pace {
             self.run_arrivals(spec, ctx, u32::from(max_open));
         }
         while let Some((at, worker)) = self.worker_timers.pop_due(ctx.now) {
@@ -499,7 +502,9 @@ impl Client {
     fn wait_reason(&self, batch: &CommandBatch) -> WaitReason {
         let (to, at) = (batch.addr, batch.deadline);
         match batch.state {
-            BatchState::Sent if batch.class == ConnClass::Blocking => WaitReason::Element(to),
+            BatchState::Sent if batch.class == ConnectionPurpose::Blocking => {
+                WaitReason::Element(to)
+            }
             BatchState::Sent => WaitReason::Reply(to),
             BatchState::Queued => match self.conns.table[batch.slot as usize].state {
                 ConnState::Ready => WaitReason::Turn(to),
@@ -507,16 +512,16 @@ impl Client {
                     WaitReason::Connection(to)
                 }
             },
-            BatchState::Sleeping(WakeAction::Follow(to)) => WaitReason::Redirect { to, at },
-            BatchState::Sleeping(WakeAction::Retry) => WaitReason::Retry { to, at },
-            BatchState::Sleeping(WakeAction::Dial | WakeAction::Resend) => {
+            BatchState::Sleeping(AfterBackoffAction::Follow(to)) => WaitReason::Redirect { to, at },
+            BatchState::Sleeping(AfterBackoffAction::Retry) => WaitReason::Retry { to, at },
+            BatchState::Sleeping(AfterBackoffAction::Dial | AfterBackoffAction::Resend) => {
                 WaitReason::Redial { to, at }
             }
-            BatchState::Parked(ParkReason::Move) => {
+            BatchState::Parked(BatchWaitReason::Move) => {
                 WaitReason::Connection(self.moving.map_or(to, |moving| moving.to))
             }
-            BatchState::Parked(ParkReason::Primary) => WaitReason::Primary,
-            BatchState::Parked(ParkReason::SlotMap) => WaitReason::Topology,
+            BatchState::Parked(BatchWaitReason::Primary) => WaitReason::Primary,
+            BatchState::Parked(BatchWaitReason::SlotMap) => WaitReason::Topology,
             BatchState::Free | BatchState::Idle => WaitReason::Retry { to, at },
         }
     }

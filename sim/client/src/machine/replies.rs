@@ -12,8 +12,8 @@ use crate::policy::{
     RedirectScope,
 };
 use crate::spec::ClientSpec;
-use crate::tables::batches::{BatchState, ParkReason, WakeAction};
-use crate::tables::pool::ConnClass;
+use crate::tables::batches::{AfterBackoffAction, BatchState, BatchWaitReason};
+use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::Time;
 use rebound_server::valkey::{
     Addr, Command, ErrorKind, NodeId, Redirect, RedirectKind, Reply, Value,
@@ -21,7 +21,7 @@ use rebound_server::valkey::{
 
 /// The connection on which a reply arrived.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct ReplySource {
+pub(super) struct ReplyConnection {
     pub slot: u32,
     /// Distinguishes the connection from later ones in the same slot.
     pub generation: u32,
@@ -34,7 +34,7 @@ pub(super) struct ReplySource {
 
 /// A move of the whole client to a redirect's target. Concurrent redirects share its dial.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct PendingMove {
+pub(super) struct PendingRedirectMove {
     pub slot: u32,
     pub to: Addr,
     /// The batch that started the move.
@@ -156,7 +156,7 @@ impl Client {
         entry.received += 1;
         let complete = entry.received == entry.expected;
         let conn = self.conns.at(slot);
-        let source = ReplySource {
+        let source = ReplyConnection {
             slot,
             generation: conn.generation,
             addr: conn.addr,
@@ -197,7 +197,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         member: u32,
-        source: ReplySource,
+        source: ReplyConnection,
         alone: bool,
     ) {
         let answer = self.in_flight[member as usize].answer;
@@ -251,7 +251,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplySource,
+        source: ReplyConnection,
     ) {
         let entry = &self.batches.table[usize::from(batch)];
         let redirect =
@@ -292,7 +292,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplySource,
+        source: ReplyConnection,
         complete: bool,
         reply: Reply,
     ) {
@@ -330,7 +330,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         kind: ErrorKind,
-        source: ReplySource,
+        source: ReplyConnection,
     ) {
         let late = self.is_past_deadline(spec, ctx.now, batch);
         let entry = self.batches.at(batch);
@@ -340,15 +340,15 @@ impl Client {
         match action_on(spec, kind) {
             ErrorAction::Retry { attempts, backoff } if tries < attempts && !late => {
                 let wait = backoff.wait(tries, "error-wait", ctx);
-                self.sleep(spec, ctx, batch, wait, WakeAction::Retry);
+                self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             }
             ErrorAction::Reconnect { attempts, backoff } if tries < attempts && !late => {
                 let wait = backoff.wait(tries, "error-wait", ctx);
                 self.replace_connection(spec, ctx, source);
-                self.sleep(spec, ctx, batch, wait, WakeAction::Retry);
+                self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             }
             ErrorAction::Rediscover { attempts, backoff } if tries < attempts && !late => {
-                self.batches.park(batch, ParkReason::Primary);
+                self.batches.park(batch, BatchWaitReason::Primary);
                 self.start_search(spec, ctx, attempts, backoff);
             }
             ErrorAction::Leave => {
@@ -379,7 +379,7 @@ impl Client {
         ctx: &mut Context<'_>,
         batch: u16,
         redirect: Redirect,
-        source: ReplySource,
+        source: ReplyConnection,
     ) {
         let to = redirect.to;
         let policy = &spec.policy;
@@ -399,7 +399,7 @@ impl Client {
                 ApplicationAction::Retry { attempts, backoff } if tries < attempts => {
                     self.record_hops(spec, ctx, batch, source);
                     let wait = backoff.wait(tries, "application-wait", ctx);
-                    self.sleep(spec, ctx, batch, wait, WakeAction::Follow(to));
+                    self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Follow(to));
                 }
                 ApplicationAction::GiveUp | ApplicationAction::Retry { .. } => {
                     self.fail(ctx, batch, CommandOutcome::Redirect);
@@ -413,7 +413,7 @@ impl Client {
             && let Some(epochs) = self.stale_epochs(spec, batch, redirect)
         {
             let wait = self.ignore(ctx, batch, source.node, epochs);
-            self.sleep(spec, ctx, batch, wait, WakeAction::Retry);
+            self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             return;
         }
         let entry = self.batches.at(batch);
@@ -441,7 +441,7 @@ impl Client {
         if let (Some(guard), Some(bounces)) = (policy.bounce_guard, bounces) {
             wait += guard.wait(bounces - 1, "guard-wait", ctx);
         }
-        self.sleep(spec, ctx, batch, wait, WakeAction::Follow(to));
+        self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Follow(to));
     }
 
     /// Records a hop for each redirected member of a batch. Returns the highest bounce count among
@@ -452,7 +452,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplySource,
+        source: ReplyConnection,
     ) -> Option<u32> {
         let entry = &self.batches.table[usize::from(batch)];
         let node = ctx.addresses.node(source.node);
@@ -533,11 +533,11 @@ impl Client {
                 self.dispatch(spec, ctx, batch);
             }
             (RedirectScope::Client, RedirectConnection::Dial) => {
-                self.batches.park(batch, ParkReason::Move);
+                self.batches.park(batch, BatchWaitReason::Move);
                 self.clear_results(batch);
                 if self.moving.is_none() {
-                    let slot = self.dial(spec, ctx, ConnClass::Move, to);
-                    self.moving = Some(PendingMove {
+                    let slot = self.dial(spec, ctx, ConnectionPurpose::Move, to);
+                    self.moving = Some(PendingRedirectMove {
                         slot,
                         to,
                         leader: batch,
@@ -561,7 +561,7 @@ impl Client {
         self.conns.share(moving.slot);
         self.abandon_pool(spec, ctx, Some(moving.slot));
         let mut left = self.batches.all();
-        while let Some(batch) = self.batches.unpark(&mut left, ParkReason::Move) {
+        while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Move) {
             self.dispatch(spec, ctx, batch);
         }
     }
@@ -573,7 +573,7 @@ impl Client {
             return;
         };
         let mut left = self.batches.all();
-        while let Some(batch) = self.batches.unpark(&mut left, ParkReason::Move) {
+        while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Move) {
             if batch == moving.leader {
                 self.on_unreachable(spec, ctx, batch);
             } else {

@@ -2,11 +2,13 @@
 
 use super::Client;
 use super::in_flight::InFlightCommand;
-use super::replies::{ReplySource, is_readonly};
+use super::replies::{ReplyConnection, is_readonly};
 use crate::interface::{ConnSlot, Context, Effect};
-use crate::policy::{ReadFrom, RedirectScope, RefreshTrigger, SelfRedirectAction, SendTo};
+use crate::policy::{
+    InitialTargetNode, ReadFrom, RedirectScope, RefreshTrigger, SelfRedirectAction,
+};
 use crate::spec::ClientSpec;
-use crate::tables::batches::{BatchState, ParkReason};
+use crate::tables::batches::{BatchState, BatchWaitReason};
 use crate::tables::pool::ConnState;
 use rebound_engine::{Duration, Time};
 use rebound_server::valkey::{Addr, CommandKind, ErrorKind, HashSlot, Redirect, RedirectKind};
@@ -14,7 +16,7 @@ use rebound_server::valkey::{Addr, CommandKind, ErrorKind, HashSlot, Redirect, R
 /// Returns true for a cluster client that keeps no slot map.
 pub(super) fn has_no_map(spec: &ClientSpec) -> bool {
     let cluster = spec.policy.cluster.as_ref();
-    cluster.is_some_and(|policy| policy.send_to == SendTo::PresentNode)
+    cluster.is_some_and(|policy| policy.send_to == InitialTargetNode::PresentNode)
 }
 
 /// Returns true if commands have no address of their own. Sentinel clients are never redirected.
@@ -94,7 +96,7 @@ impl Client {
         }
         if !topology.slots.is_filled() {
             entry.deadline = Time::NEVER;
-            self.batches.park(batch, ParkReason::SlotMap);
+            self.batches.park(batch, BatchWaitReason::SlotMap);
             self.clear_results(batch);
             return false;
         }
@@ -177,7 +179,7 @@ impl Client {
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         redirect: Redirect,
-        source: ReplySource,
+        source: ReplyConnection,
     ) {
         let Some(policy) = &spec.policy.cluster else {
             return;
@@ -186,7 +188,7 @@ impl Client {
             RedirectKind::Redirect => return,
             RedirectKind::Ask(_) => policy.on_ask,
             RedirectKind::Moved(moved) => {
-                if policy.send_to == SendTo::PresentNode {
+                if policy.send_to == InitialTargetNode::PresentNode {
                     self.primary = redirect.to;
                 } else if let Some(topology) = &mut self.topology {
                     let slots = &mut topology.slots;
@@ -232,7 +234,7 @@ impl Client {
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
-        source: ReplySource,
+        source: ReplyConnection,
     ) {
         let slot = source.slot;
         let conn = self.conns.at(slot);

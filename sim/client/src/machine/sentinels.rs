@@ -1,13 +1,13 @@
 //! The client's use of Sentinel: queries for the primary and the subscription to `+switch-master`.
 
-use super::discovery::ProbeGoal;
+use super::discovery::PrimaryProbeReason;
 use super::{Client, InternalRequest};
 use crate::event::CommandOutcome;
 use crate::interface::Context;
 use crate::policy::{Backoff, DisconnectAction, DiscoveryMethod, SentinelOrder, SentinelPolicy};
 use crate::spec::ClientSpec;
-use crate::tables::batches::{BatchState, ParkReason, WakeAction};
-use crate::tables::pool::ConnClass;
+use crate::tables::batches::{AfterBackoffAction, BatchState, BatchWaitReason};
+use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::{EVENTS, SentinelEvent, SentinelQuery, SentinelReply};
 use rebound_server::valkey::{Addr, AddressBook, Command};
@@ -68,7 +68,7 @@ impl Client {
         if self.sentinel_events_due() <= ctx.now {
             self.sentinels.subscribe_at = None;
             let sentinel = spec.sentinel(self.sentinels.last);
-            self.dial(spec, ctx, ConnClass::Events, sentinel);
+            self.dial(spec, ctx, ConnectionPurpose::Events, sentinel);
         }
     }
 
@@ -126,7 +126,7 @@ impl Client {
     ) {
         let entry = self.batches.at(batch);
         entry.cause = CommandOutcome::Unreachable;
-        self.batches.park(batch, ParkReason::Primary);
+        self.batches.park(batch, BatchWaitReason::Primary);
         self.clear_results(batch);
         let (attempts, backoff) = match spec.policy.on_disconnect {
             DisconnectAction::Redial => (1, Backoff::NONE),
@@ -137,7 +137,7 @@ impl Client {
 
     fn is_connected_to_primary(&self) -> bool {
         let mut pool = self.conns.pooled();
-        pool.any(|(_, conn)| conn.addr == self.primary && conn.class != ConnClass::Queries)
+        pool.any(|(_, conn)| conn.addr == self.primary && conn.class != ConnectionPurpose::Queries)
     }
 
     /// Marks the primary as doubtful after a connection to it has failed, if the policy queries
@@ -223,7 +223,7 @@ impl Client {
     /// Ends the probe and adopts its address as the primary.
     pub(super) fn adopt_primary(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         let old = std::mem::replace(&mut self.primary, self.probe.addr);
-        let searched = matches!(self.probe.goal, ProbeGoal::Search { .. });
+        let searched = matches!(self.probe.goal, PrimaryProbeReason::Search { .. });
         self.sentinels.confidence = PrimaryConfidence::Trusted;
         self.finish_probe(spec, ctx.now);
         if searched {
@@ -233,7 +233,8 @@ impl Client {
             self.abandon_node(spec, ctx, old);
             // Batches that were backing off from the old primary can proceed immediately.
             for batch in 0..self.batches.table.len() {
-                if self.batches.table[batch].state == BatchState::Sleeping(WakeAction::Dial) {
+                if self.batches.table[batch].state == BatchState::Sleeping(AfterBackoffAction::Dial)
+                {
                     self.batches.set_deadline(batch as u16, ctx.now);
                 }
             }

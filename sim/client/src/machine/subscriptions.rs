@@ -6,7 +6,7 @@ use super::generate::GeneratedCommand;
 use crate::event::{ClientEvent, WriteRange};
 use crate::interface::{Context, Effect};
 use crate::spec::ClientSpec;
-use crate::tables::pool::ConnClass;
+use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::Duration;
 use rebound_server::valkey::{Command, CommandKind};
 
@@ -50,7 +50,7 @@ impl Client {
     fn resubscribe(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, channel: u32) {
         let batch = self
             .batches
-            .take(ConnClass::Subscriber, self.primary, ctx.now);
+            .take(ConnectionPurpose::Subscriber, self.primary, ctx.now);
         let subscribe = GeneratedCommand {
             kind: CommandKind::Subscribe,
             body: Command::Subscribe(channel).into(),

@@ -5,15 +5,15 @@ use super::{Client, InternalRequest};
 use crate::interface::Context;
 use crate::policy::{QueryConnection, RefreshPolicy, RefreshTarget, RefreshTrigger};
 use crate::spec::ClientSpec;
-use crate::tables::batches::ParkReason;
-use crate::tables::pool::{ConnClass, ConnState};
+use crate::tables::batches::BatchWaitReason;
+use crate::tables::pool::{ConnState, ConnectionPurpose};
 use crate::tables::slot_cache::SlotCache;
 use rebound_engine::{DefaultChoice, Time};
 use rebound_server::valkey::{Addr, Command, Reply};
 
 /// The progress of a refresh.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-enum RefreshState {
+enum TopologyRefreshState {
     /// No refresh is running.
     None,
     /// Waiting for a connection, which has its own timeout.
@@ -28,7 +28,7 @@ enum RefreshState {
 #[derive(Clone, Debug, Hash)]
 pub(super) struct TopologyState {
     pub slots: SlotCache,
-    query: RefreshState,
+    query: TopologyRefreshState,
     /// The node to query.
     addr: Addr,
     /// Failed queries in the current round. A round covers all known nodes.
@@ -49,7 +49,7 @@ impl TopologyState {
     pub(super) fn new() -> TopologyState {
         TopologyState {
             slots: SlotCache::default(),
-            query: RefreshState::None,
+            query: TopologyRefreshState::None,
             addr: Addr(0),
             tried: 0,
             rounds: 0,
@@ -63,7 +63,7 @@ impl TopologyState {
 
     pub(super) fn clear(&mut self, seed: Addr) {
         self.slots.clear(seed);
-        self.query = RefreshState::None;
+        self.query = TopologyRefreshState::None;
         self.tried = 0;
         self.rounds = 0;
         self.deadline = Time::NEVER;
@@ -97,7 +97,7 @@ impl TopologyState {
 
     /// Ends a refresh and schedules the next periodic one.
     fn finish(&mut self, spec: &ClientSpec, now: Time, draining: bool) {
-        self.query = RefreshState::None;
+        self.query = TopologyRefreshState::None;
         let every = spec.policy.cluster.as_ref().and_then(|policy| policy.every);
         self.due = match every {
             Some(period) if !draining => now + period,
@@ -107,10 +107,10 @@ impl TopologyState {
 
     fn due(&self) -> Time {
         match self.query {
-            RefreshState::None => self.due,
-            RefreshState::Connecting | RefreshState::Sent(_) | RefreshState::Backoff => {
-                self.deadline
-            }
+            TopologyRefreshState::None => self.due,
+            TopologyRefreshState::Connecting
+            | TopologyRefreshState::Sent(_)
+            | TopologyRefreshState::Backoff => self.deadline,
         }
     }
 }
@@ -144,11 +144,11 @@ impl Client {
             return;
         }
         match topology.query {
-            RefreshState::None => self.start_refresh(spec, ctx, None),
-            RefreshState::Backoff => self.query_next_node(spec, ctx),
+            TopologyRefreshState::None => self.start_refresh(spec, ctx, None),
+            TopologyRefreshState::Backoff => self.query_next_node(spec, ctx),
             // The reply timed out. Closing the connection fails the query.
-            RefreshState::Sent(slot) => self.close_after_timeout(spec, ctx, slot, None),
-            RefreshState::Connecting => topology.deadline = Time::NEVER,
+            TopologyRefreshState::Sent(slot) => self.close_after_timeout(spec, ctx, slot, None),
+            TopologyRefreshState::Connecting => topology.deadline = Time::NEVER,
         }
     }
 
@@ -163,7 +163,8 @@ impl Client {
         let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
             return;
         };
-        if topology.should_refresh(refresh, ctx.now) && topology.query == RefreshState::None {
+        if topology.should_refresh(refresh, ctx.now) && topology.query == TopologyRefreshState::None
+        {
             let target = match policy.ask {
                 RefreshTarget::Any => None,
                 RefreshTarget::Redirector => redirector,
@@ -213,7 +214,7 @@ impl Client {
         let Some(topology) = &mut self.topology else {
             return;
         };
-        topology.query = RefreshState::Connecting;
+        topology.query = TopologyRefreshState::Connecting;
         topology.deadline = Time::NEVER;
         let addr = topology.addr;
         let slot = self.query_connection(spec, ctx, addr);
@@ -240,7 +241,7 @@ impl Client {
             Command::ClusterSlots,
         );
         if let Some(topology) = &mut self.topology {
-            topology.query = RefreshState::Sent(slot);
+            topology.query = TopologyRefreshState::Sent(slot);
             let cluster = spec.policy.cluster.as_ref();
             let own = cluster.and_then(|cluster| cluster.ask_timeout);
             topology.deadline = ctx.now + own.unwrap_or_else(|| spec.policy.reply_timeout());
@@ -260,7 +261,7 @@ impl Client {
         let Some(topology) = &mut self.topology else {
             return;
         };
-        if topology.query != RefreshState::Sent(slot) {
+        if topology.query != TopologyRefreshState::Sent(slot) {
             return;
         }
         let Reply::Topology(table) = reply else {
@@ -274,7 +275,7 @@ impl Client {
             self.warm_up(spec, ctx);
         }
         let mut left = self.batches.all();
-        while let Some(batch) = self.batches.unpark(&mut left, ParkReason::SlotMap) {
+        while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::SlotMap) {
             self.dispatch(spec, ctx, batch);
         }
     }
@@ -290,7 +291,7 @@ impl Client {
                 return;
             };
             let addr = topology.slots.nth(place);
-            self.connection_to(spec, ctx, ConnClass::Shared, addr);
+            self.connection_to(spec, ctx, ConnectionPurpose::Shared, addr);
             if spec.policy.ask_over == QueryConnection::Own {
                 self.query_connection(spec, ctx, addr);
             }
@@ -305,7 +306,7 @@ impl Client {
         };
         topology.tried += 1;
         topology.addr = topology.slots.after(topology.addr);
-        topology.query = RefreshState::Backoff;
+        topology.query = TopologyRefreshState::Backoff;
         topology.deadline = ctx.now;
         if topology.tried < topology.slots.count() {
             return;
@@ -334,7 +335,7 @@ impl Client {
         let asked = self
             .topology
             .as_ref()
-            .is_some_and(|topology| topology.query == RefreshState::Sent(slot));
+            .is_some_and(|topology| topology.query == TopologyRefreshState::Sent(slot));
         if asked || waited_for_it {
             self.on_topology_failed(spec, ctx);
         } else {

@@ -15,7 +15,7 @@ use rebound_engine::Duration;
 pub struct ClusterPolicy {
     /// The node that a command is sent to first.
     #[serde(default)]
-    pub send_to: SendTo,
+    pub send_to: InitialTargetNode,
     /// If true, `MOVED` updates its slot in the client's slot map without a refresh.
     pub moved_corrects: bool,
     /// If true, a `MOVED` to a replica of the slot's owner updates all slots of that shard.
@@ -81,7 +81,8 @@ pub(crate) fn default_triggers() -> Vec<RefreshTrigger> {
 /// The node that a command is sent to first.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum SendTo {
+#[serde(rename = "SendTo")]
+pub enum InitialTargetNode {
     /// The owner of its slot, according to the client's slot map.
     #[default]
     Owner,

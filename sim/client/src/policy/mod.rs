@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 pub use self::backoff::Backoff;
 pub(crate) use self::cluster::default_triggers;
 pub use self::cluster::{
-    ClusterPolicy, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction,
-    SendTo,
+    ClusterPolicy, InitialTargetNode, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger,
+    SelfRedirectAction,
 };
 pub use self::sentinel::{DiscoveryMethod, SentinelOrder, SentinelPolicy};
 use rebound_engine::{Duration, Time};

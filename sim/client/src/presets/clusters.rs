@@ -1,18 +1,18 @@
 //! Presets of cluster clients. A parameter that the sources do not give has the value of
 //! [`neutral`].
 
-use super::Preset;
+use super::ClientLibraryPreset;
 use super::neutral::{retry, warm};
 use super::redirecting::{self, SLOW_BACKOFF};
 use super::standalone::{FRED_WAIT, doubling, node_redis};
 use crate::policy::default_triggers;
 use crate::policy::{
-    Backoff, ClusterPolicy, ErrorAction, Policy, QueryConnection, ReadFrom, RedirectScope,
-    RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction, SendTo, TimeoutAction,
+    Backoff, ClusterPolicy, ErrorAction, InitialTargetNode, Policy, QueryConnection, ReadFrom,
+    RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction, TimeoutAction,
 };
 use rebound_engine::Duration;
 
-pub(super) const WARM_CLUSTER: Preset = Preset {
+pub(super) const WARM_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "warm-cluster",
     aliases: &[],
     id: "C0",
@@ -24,7 +24,7 @@ pub(super) const WARM_CLUSTER: Preset = Preset {
     build: neutral,
 };
 
-pub(super) const VALKEY_GO_CLUSTER: Preset = Preset {
+pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go-cluster",
     aliases: &["rueidis-cluster"],
     id: "C1",
@@ -44,7 +44,7 @@ pub(super) const VALKEY_GO_CLUSTER: Preset = Preset {
     build: valkey_go,
 };
 
-pub(super) const JEDIS_CLUSTER: Preset = Preset {
+pub(super) const JEDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "jedis-cluster",
     aliases: &["valkey-java-cluster"],
     id: "C2",
@@ -65,7 +65,7 @@ pub(super) const JEDIS_CLUSTER: Preset = Preset {
     build: jedis,
 };
 
-pub(super) const LETTUCE_CLUSTER: Preset = Preset {
+pub(super) const LETTUCE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-cluster",
     aliases: &[],
     id: "C3",
@@ -89,7 +89,7 @@ pub(super) const LETTUCE_CLUSTER: Preset = Preset {
     build: lettuce,
 };
 
-pub(super) const LETTUCE_6_CLUSTER: Preset = Preset {
+pub(super) const LETTUCE_6_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-6-cluster",
     aliases: &[],
     id: "C3",
@@ -111,7 +111,7 @@ pub(super) const LETTUCE_6_CLUSTER: Preset = Preset {
     build: lettuce_6,
 };
 
-pub(super) const GO_REDIS_CLUSTER: Preset = Preset {
+pub(super) const GO_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "go-redis-cluster",
     aliases: &[],
     id: "C4",
@@ -132,7 +132,7 @@ pub(super) const GO_REDIS_CLUSTER: Preset = Preset {
     build: go_redis,
 };
 
-pub(super) const REDIS_PY_CLUSTER: Preset = Preset {
+pub(super) const REDIS_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py-cluster",
     aliases: &[],
     id: "C5",
@@ -151,7 +151,7 @@ pub(super) const REDIS_PY_CLUSTER: Preset = Preset {
     build: redis_py,
 };
 
-pub(super) const VALKEY_PY_CLUSTER: Preset = Preset {
+pub(super) const VALKEY_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-py-cluster",
     aliases: &[],
     id: "C5",
@@ -171,7 +171,7 @@ pub(super) const VALKEY_PY_CLUSTER: Preset = Preset {
     build: valkey_py,
 };
 
-pub(super) const IOREDIS_CLUSTER: Preset = Preset {
+pub(super) const IOREDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis-cluster",
     aliases: &["iovalkey-cluster"],
     id: "C6",
@@ -194,7 +194,7 @@ pub(super) const IOREDIS_CLUSTER: Preset = Preset {
     build: ioredis,
 };
 
-pub(super) const GLIDE_CLUSTER: Preset = Preset {
+pub(super) const GLIDE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "glide-cluster",
     aliases: &["valkey-glide-cluster"],
     id: "C7",
@@ -220,7 +220,7 @@ pub(super) const GLIDE_CLUSTER: Preset = Preset {
     build: glide,
 };
 
-pub(super) const VALKEY_CLI_CLUSTER: Preset = Preset {
+pub(super) const VALKEY_CLI_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-cli-cluster",
     aliases: &[],
     id: "C8",
@@ -239,7 +239,7 @@ pub(super) const VALKEY_CLI_CLUSTER: Preset = Preset {
     build: cli,
 };
 
-pub(super) const REDIS_RS_CLUSTER: Preset = Preset {
+pub(super) const REDIS_RS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs-cluster",
     aliases: &[],
     id: "C9",
@@ -271,7 +271,7 @@ pub(super) const REDIS_RS_CLUSTER: Preset = Preset {
     },
 };
 
-pub(super) const REDIS_RS_ASYNC_CLUSTER: Preset = Preset {
+pub(super) const REDIS_RS_ASYNC_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs-async-cluster",
     aliases: &[],
     id: "C9",
@@ -296,7 +296,7 @@ pub(super) const REDIS_RS_ASYNC_CLUSTER: Preset = Preset {
     build: redis_rs_async,
 };
 
-pub(super) const NODE_REDIS_CLUSTER: Preset = Preset {
+pub(super) const NODE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "node-redis-cluster",
     aliases: &[],
     id: "C10",
@@ -325,7 +325,7 @@ pub(super) const NODE_REDIS_CLUSTER: Preset = Preset {
     build: node_redis_cluster,
 };
 
-pub(super) const REDISSON_CLUSTER: Preset = Preset {
+pub(super) const REDISSON_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redisson-cluster",
     aliases: &[],
     id: "C11",
@@ -345,7 +345,7 @@ pub(super) const REDISSON_CLUSTER: Preset = Preset {
     build: redisson,
 };
 
-pub(super) const STACKEXCHANGE_REDIS_CLUSTER: Preset = Preset {
+pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "stackexchange-redis-cluster",
     aliases: &[],
     id: "C12",
@@ -367,7 +367,7 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: Preset = Preset {
     build: stackexchange,
 };
 
-pub(super) const FRED_CLUSTER: Preset = Preset {
+pub(super) const FRED_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "fred-cluster",
     aliases: &[],
     id: "C13",
@@ -391,7 +391,7 @@ pub(super) const FRED_CLUSTER: Preset = Preset {
     build: fred,
 };
 
-pub(super) const LIBVALKEY_CLUSTER: Preset = Preset {
+pub(super) const LIBVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "libvalkey-cluster",
     aliases: &[],
     id: "C14",
@@ -412,7 +412,7 @@ pub(super) const LIBVALKEY_CLUSTER: Preset = Preset {
     build: libvalkey,
 };
 
-pub(super) const VALKEY_SWIFT_CLUSTER: Preset = Preset {
+pub(super) const VALKEY_SWIFT_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-swift-cluster",
     aliases: &[],
     id: "C15",
@@ -440,7 +440,7 @@ fn neutral() -> Policy {
         scope: RedirectScope::Command,
         warm_up: false,
         cluster: Some(ClusterPolicy {
-            send_to: SendTo::Owner,
+            send_to: InitialTargetNode::Owner,
             moved_corrects: true,
             moved_promotes: false,
             on_moved: RefreshPolicy::AtOnce,
@@ -684,7 +684,7 @@ fn cli() -> Policy {
         timeout_resends: Some(0),
         on_transient: ErrorAction::Surface,
         ..neutral_with(|cluster| {
-            cluster.send_to = SendTo::PresentNode;
+            cluster.send_to = InitialTargetNode::PresentNode;
             cluster.on_moved = RefreshPolicy::Never;
             cluster.on_trouble = RefreshPolicy::Never;
             cluster.on_tryagain = ErrorAction::Surface;

@@ -13,7 +13,7 @@ use crate::policy::Policy;
 
 /// A named policy.
 #[derive(Debug)]
-pub struct Preset {
+pub struct ClientLibraryPreset {
     /// The name that scenarios use.
     pub name: &'static str,
     /// Other names.
@@ -34,7 +34,7 @@ pub struct Preset {
     build: fn() -> Policy,
 }
 
-impl Preset {
+impl ClientLibraryPreset {
     /// Builds the policy.
     pub fn policy(&self) -> Policy {
         (self.build)()
@@ -42,7 +42,7 @@ impl Preset {
 }
 
 /// Returns the preset with this name or alias.
-pub fn preset(name: &str) -> Option<&'static Preset> {
+pub fn preset(name: &str) -> Option<&'static ClientLibraryPreset> {
     PRESETS
         .iter()
         .find(|preset| preset.name == name || preset.aliases.contains(&name))
@@ -50,11 +50,11 @@ pub fn preset(name: &str) -> Option<&'static Preset> {
 
 /// Returns the policy of the preset with this name or alias.
 pub fn policy(name: &str) -> Option<Policy> {
-    preset(name).map(Preset::policy)
+    preset(name).map(ClientLibraryPreset::policy)
 }
 
 /// Every preset.
-pub static PRESETS: &[Preset] = &[
+pub static PRESETS: &[ClientLibraryPreset] = &[
     neutral::WARM,
     neutral::CAP_1,
     neutral::CAP_3,

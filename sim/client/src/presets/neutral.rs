@@ -1,14 +1,14 @@
 //! Presets of hypothetical clients: the neutral client, `MOVED` handlers applied to `REDIRECT`, and
 //! rediscovery of the primary.
 
-use super::Preset;
+use super::ClientLibraryPreset;
 use crate::policy::{
     ApplicationAction, Backoff, DisconnectAction, EpochPolicy, ErrorAction, PipelineRetry, Policy,
     QueryConnection, RedirectAction, RedirectConnection, RedirectScope, TimeoutAction,
 };
 use rebound_engine::Duration;
 
-pub(super) const WARM: Preset = Preset {
+pub(super) const WARM: ClientLibraryPreset = ClientLibraryPreset {
     name: "warm",
     aliases: &[],
     id: "P5",
@@ -19,7 +19,7 @@ pub(super) const WARM: Preset = Preset {
     build: warm,
 };
 
-pub(super) const CAP_1: Preset = Preset {
+pub(super) const CAP_1: ClientLibraryPreset = ClientLibraryPreset {
     name: "cap-1",
     aliases: &["stackexchange-redis-moved"],
     represents: "what StackExchange.Redis would do if its MOVED code served REDIRECT",
@@ -28,7 +28,7 @@ pub(super) const CAP_1: Preset = Preset {
     ..WARM
 };
 
-pub(super) const CAP_3: Preset = Preset {
+pub(super) const CAP_3: ClientLibraryPreset = ClientLibraryPreset {
     name: "cap-3",
     aliases: &["go-redis-moved", "valkey-glide-moved"],
     represents: "what go-redis and valkey-glide would do if their MOVED code served REDIRECT",
@@ -37,7 +37,7 @@ pub(super) const CAP_3: Preset = Preset {
     ..WARM
 };
 
-pub(super) const CAP_5: Preset = Preset {
+pub(super) const CAP_5: ClientLibraryPreset = ClientLibraryPreset {
     name: "cap-5",
     aliases: &[
         "jedis-moved",
@@ -51,7 +51,7 @@ pub(super) const CAP_5: Preset = Preset {
     ..WARM
 };
 
-pub(super) const CAP_16: Preset = Preset {
+pub(super) const CAP_16: ClientLibraryPreset = ClientLibraryPreset {
     name: "cap-16",
     aliases: &[
         "ioredis-moved",
@@ -65,7 +65,7 @@ pub(super) const CAP_16: Preset = Preset {
     ..WARM
 };
 
-pub(super) const NO_CAPA: Preset = Preset {
+pub(super) const NO_CAPA: ClientLibraryPreset = ClientLibraryPreset {
     name: "no-capa",
     aliases: &[],
     id: "P6",
@@ -76,7 +76,7 @@ pub(super) const NO_CAPA: Preset = Preset {
     build: no_capa,
 };
 
-pub(super) const NO_CAPA_REDISCOVER: Preset = Preset {
+pub(super) const NO_CAPA_REDISCOVER: ClientLibraryPreset = ClientLibraryPreset {
     name: "no-capa-rediscover",
     aliases: &[],
     id: "P6",
@@ -93,7 +93,7 @@ pub(super) const NO_CAPA_REDISCOVER: Preset = Preset {
     },
 };
 
-pub(super) const REDISCOVER: Preset = Preset {
+pub(super) const REDISCOVER: ClientLibraryPreset = ClientLibraryPreset {
     name: "rediscover",
     aliases: &[],
     id: "P7",
@@ -112,7 +112,7 @@ pub(super) const REDISCOVER: Preset = Preset {
     },
 };
 
-pub(super) const BOUNCE_GUARD: Preset = Preset {
+pub(super) const BOUNCE_GUARD: ClientLibraryPreset = ClientLibraryPreset {
     name: "bounce-guard",
     aliases: &[],
     id: "P9",

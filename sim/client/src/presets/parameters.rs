@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::Preset;
+use super::ClientLibraryPreset;
 use crate::policy::{
     Backoff, Policy, QueryConnection, RedirectAction, RedirectConnection, SentinelOrder,
 };
@@ -31,7 +31,7 @@ pub enum ParameterOrigin {
     Idle,
 }
 
-impl Preset {
+impl ClientLibraryPreset {
     /// Returns the parameters with their values and provenance.
     ///
     /// # Panics

@@ -1,6 +1,6 @@
 //! Presets of libraries that declare `CLIENT CAPA redirect`.
 
-use super::Preset;
+use super::ClientLibraryPreset;
 use super::neutral::{retry, warm};
 use crate::policy::{
     ApplicationAction, Backoff, ErrorAction, PipelineRetry, Policy, RedirectAction,
@@ -8,7 +8,7 @@ use crate::policy::{
 };
 use rebound_engine::Duration;
 
-pub(super) const VALKEY_GO: Preset = Preset {
+pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go",
     aliases: &["rueidis"],
     id: "P1",
@@ -27,7 +27,7 @@ pub(super) const VALKEY_GO: Preset = Preset {
     build: valkey_go,
 };
 
-pub(super) const VALKEY_JAVA: Preset = Preset {
+pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java",
     aliases: &[],
     id: "P2",
@@ -44,7 +44,7 @@ pub(super) const VALKEY_JAVA: Preset = Preset {
     build: || valkey_java(5, Duration::secs(10)),
 };
 
-pub(super) const VALKEY_JAVA_60: Preset = Preset {
+pub(super) const VALKEY_JAVA_60: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java-60",
     represents: "the same with 60 attempts within 60 s, as the test of Jedis PR #4563",
     source: "valkey-io/valkey-java 01823894; redis/jedis PR #4563",
@@ -52,7 +52,7 @@ pub(super) const VALKEY_JAVA_60: Preset = Preset {
     ..VALKEY_JAVA
 };
 
-pub(super) const VALKEY_JAVA_PLAIN: Preset = Preset {
+pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java-plain",
     aliases: &[],
     id: "P8",
@@ -70,7 +70,7 @@ pub(super) const VALKEY_JAVA_PLAIN: Preset = Preset {
     },
 };
 
-pub(super) const VALKEY_SWIFT: Preset = Preset {
+pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-swift",
     aliases: &[],
     id: "P3",
@@ -90,7 +90,7 @@ pub(super) const VALKEY_SWIFT: Preset = Preset {
     build: valkey_swift,
 };
 
-pub(super) const VALKEY_SWIFT_REFRESH: Preset = Preset {
+pub(super) const VALKEY_SWIFT_REFRESH: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-swift-refresh",
     aliases: &[],
     id: "P7",
@@ -115,7 +115,7 @@ pub(super) const VALKEY_SWIFT_REFRESH: Preset = Preset {
     },
 };
 
-pub(super) const REDISSON: Preset = Preset {
+pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     name: "redisson",
     aliases: &[],
     id: "P4",
@@ -132,7 +132,7 @@ pub(super) const REDISSON: Preset = Preset {
     build: redisson,
 };
 
-pub(super) const REDISSON_SINGLE: Preset = Preset {
+pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
     name: "redisson-single",
     aliases: &[],
     id: "P4s",
@@ -154,7 +154,7 @@ pub(super) const REDISSON_SINGLE: Preset = Preset {
     },
 };
 
-pub(super) const VALKEY_PY: Preset = Preset {
+pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-py",
     aliases: &[],
     id: "P8",
@@ -168,7 +168,7 @@ pub(super) const VALKEY_PY: Preset = Preset {
     build: surfacing,
 };
 
-pub(super) const VALKEY_PY_RETRY: Preset = Preset {
+pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-py-retry",
     represents: "the same; the application goes where the error points, 10 times, 10 ms to 1 s apart",
     source: "valkey-io/valkey-py bdcbafa; the delays are redis-py's, 34817ce: _defaults.py:37-39",

@@ -1,6 +1,6 @@
 //! Presets of libraries that find the primary through Sentinel.
 
-use super::Preset;
+use super::ClientLibraryPreset;
 use super::neutral::no_capa;
 use super::standalone::{FRED_WAIT, fred, ioredis};
 use crate::policy::{
@@ -9,7 +9,7 @@ use crate::policy::{
 };
 use rebound_engine::Duration;
 
-pub(super) const SENTINEL_AWARE: Preset = Preset {
+pub(super) const SENTINEL_AWARE: ClientLibraryPreset = ClientLibraryPreset {
     name: "sentinel-aware",
     aliases: &[],
     id: "S0",
@@ -31,7 +31,7 @@ pub(super) const SENTINEL_AWARE: Preset = Preset {
     },
 };
 
-pub(super) const REDIS_PY: Preset = Preset {
+pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py-sentinel",
     aliases: &["valkey-py-sentinel"],
     id: "S1",
@@ -73,7 +73,7 @@ const IOREDIS_CITATIONS: &[&str] = &[
     "SentinelConnector/index.ts (failoverDetector, off by default): sentinel.on_switch",
 ];
 
-pub(super) const IOREDIS: Preset = Preset {
+pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis-sentinel",
     aliases: &[],
     id: "S2",
@@ -84,7 +84,7 @@ pub(super) const IOREDIS: Preset = Preset {
     build: || waiting(ioredis().dial_backoff),
 };
 
-pub(super) const IOVALKEY: Preset = Preset {
+pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
     name: "iovalkey-sentinel",
     aliases: &[],
     id: "S2",
@@ -103,7 +103,7 @@ pub(super) const IOVALKEY: Preset = Preset {
     },
 };
 
-pub(super) const NODE_REDIS: Preset = Preset {
+pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "node-redis-sentinel",
     aliases: &[],
     id: "S3",
@@ -139,7 +139,7 @@ pub(super) const NODE_REDIS: Preset = Preset {
     },
 };
 
-pub(super) const GO_REDIS: Preset = Preset {
+pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "go-redis-sentinel",
     aliases: &[],
     id: "S4",
@@ -162,7 +162,7 @@ pub(super) const GO_REDIS: Preset = Preset {
     },
 };
 
-pub(super) const JEDIS: Preset = Preset {
+pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "jedis-sentinel",
     aliases: &[],
     id: "S5",
@@ -185,7 +185,7 @@ pub(super) const JEDIS: Preset = Preset {
     },
 };
 
-pub(super) const LETTUCE: Preset = Preset {
+pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-sentinel",
     aliases: &[],
     id: "S6",
@@ -208,7 +208,7 @@ pub(super) const LETTUCE: Preset = Preset {
     },
 };
 
-pub(super) const REDISSON: Preset = Preset {
+pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     name: "redisson-sentinel",
     aliases: &[],
     id: "S7",
@@ -233,7 +233,7 @@ pub(super) const REDISSON: Preset = Preset {
     },
 };
 
-pub(super) const STACKEXCHANGE: Preset = Preset {
+pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     name: "stackexchange-redis-sentinel",
     aliases: &[],
     id: "S7",
@@ -262,7 +262,7 @@ pub(super) const STACKEXCHANGE: Preset = Preset {
     },
 };
 
-pub(super) const VALKEY_GO: Preset = Preset {
+pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go-sentinel",
     aliases: &["rueidis-sentinel"],
     id: "S5",
@@ -288,7 +288,7 @@ pub(super) const VALKEY_GO: Preset = Preset {
     },
 };
 
-pub(super) const REDIS_RS: Preset = Preset {
+pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs-sentinel",
     aliases: &[],
     id: "S1",
@@ -318,7 +318,7 @@ pub(super) const REDIS_RS: Preset = Preset {
     },
 };
 
-pub(super) const FRED: Preset = Preset {
+pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
     name: "fred-sentinel",
     aliases: &[],
     id: "S2",

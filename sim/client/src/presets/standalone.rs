@@ -1,12 +1,12 @@
 //! Presets of standalone clients without `CLIENT CAPA redirect`, in their default configuration.
 
-use super::Preset;
+use super::ClientLibraryPreset;
 use super::neutral::{no_capa, retry};
 use super::redirecting::valkey_go;
 use crate::policy::{Backoff, ErrorAction, Policy, RedirectAction, TimeoutAction};
 use rebound_engine::Duration;
 
-pub(super) const GO_REDIS: Preset = Preset {
+pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "go-redis",
     aliases: &[],
     id: "P6",
@@ -26,7 +26,7 @@ pub(super) const GO_REDIS: Preset = Preset {
     build: go_redis,
 };
 
-pub(super) const IOREDIS: Preset = Preset {
+pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis",
     aliases: &["iovalkey"],
     id: "P6",
@@ -49,7 +49,7 @@ pub(super) const IOREDIS: Preset = Preset {
     build: ioredis,
 };
 
-pub(super) const JEDIS: Preset = Preset {
+pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "jedis",
     aliases: &[],
     id: "P6",
@@ -67,7 +67,7 @@ pub(super) const JEDIS: Preset = Preset {
     build: jedis,
 };
 
-pub(super) const LETTUCE: Preset = Preset {
+pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce",
     aliases: &[],
     id: "P6",
@@ -86,7 +86,7 @@ pub(super) const LETTUCE: Preset = Preset {
     build: lettuce,
 };
 
-pub(super) const NODE_REDIS: Preset = Preset {
+pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "node-redis",
     aliases: &[],
     id: "P6",
@@ -105,7 +105,7 @@ pub(super) const NODE_REDIS: Preset = Preset {
     build: node_redis,
 };
 
-pub(super) const VALKEY_GLIDE: Preset = Preset {
+pub(super) const VALKEY_GLIDE: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-glide",
     aliases: &["glide"],
     id: "P6",
@@ -126,7 +126,7 @@ pub(super) const VALKEY_GLIDE: Preset = Preset {
     build: glide,
 };
 
-pub(super) const REDIS_PY: Preset = Preset {
+pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py",
     aliases: &[],
     id: "P6",
@@ -145,7 +145,7 @@ pub(super) const REDIS_PY: Preset = Preset {
     build: redis_py,
 };
 
-pub(super) const REDIS_RS: Preset = Preset {
+pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs",
     aliases: &[],
     id: "P6",
@@ -160,7 +160,7 @@ pub(super) const REDIS_RS: Preset = Preset {
     build: bare_connection,
 };
 
-pub(super) const FRED: Preset = Preset {
+pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
     name: "fred",
     aliases: &[],
     id: "P6",
@@ -179,7 +179,7 @@ pub(super) const FRED: Preset = Preset {
     build: fred,
 };
 
-pub(super) const HIREDIS: Preset = Preset {
+pub(super) const HIREDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "hiredis",
     aliases: &[],
     id: "P6",
@@ -193,7 +193,7 @@ pub(super) const HIREDIS: Preset = Preset {
     build: bare_connection,
 };
 
-pub(super) const VALKEY_GO_FAILOVER: Preset = Preset {
+pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go-failover",
     aliases: &[],
     id: "P7",

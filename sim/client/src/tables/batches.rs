@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::pool::{ConnClass, PooledConn};
+use super::pool::{ConnectionPurpose, PooledConn};
 use super::tournament::TournamentTree;
 use super::unhashed::Unhashed;
 use crate::event::CommandOutcome;
@@ -11,7 +11,7 @@ use rebound_server::valkey::{Addr, Redirect};
 
 /// The action that a batch takes after its backoff.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum WakeAction {
+pub(crate) enum AfterBackoffAction {
     /// Follows a redirect to this address.
     Follow(Addr),
     /// Resends after an error.
@@ -32,14 +32,14 @@ pub(crate) enum BatchState {
     Queued,
     /// Waits for replies.
     Sent,
-    Sleeping(WakeAction),
+    Sleeping(AfterBackoffAction),
     /// Waits for a client-wide operation. Only [`BatchTable::park`] may set this state.
-    Parked(ParkReason),
+    Parked(BatchWaitReason),
 }
 
 /// A client-wide operation that batches wait for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum ParkReason {
+pub(crate) enum BatchWaitReason {
     /// A move to a redirect's target.
     Move,
     /// A search for the primary.
@@ -55,7 +55,7 @@ pub(crate) struct CommandBatch {
     /// Indexes into the command table. The members before `first` have completed.
     pub members: Vec<u32>,
     pub first: usize,
-    pub class: ConnClass,
+    pub class: ConnectionPurpose,
     pub transaction: bool,
     /// If true, each member is handled as its reply arrives; otherwise after the last reply.
     pub each: bool,
@@ -90,7 +90,7 @@ pub(crate) struct CommandBatch {
 impl CommandBatch {
     /// Resets the entry for new commands.
     #[inline]
-    fn begin(&mut self, class: ConnClass, addr: Addr, now: Time) {
+    fn begin(&mut self, class: ConnectionPurpose, addr: Addr, now: Time) {
         self.members.clear();
         self.first = 0;
         self.class = class;
@@ -114,7 +114,7 @@ impl CommandBatch {
 
     /// Resets the entry to its canonical free form.
     pub(crate) fn vacate(&mut self) {
-        self.begin(ConnClass::Shared, Addr(0), Time::ZERO);
+        self.begin(ConnectionPurpose::Shared, Addr(0), Time::ZERO);
         self.slot = 0;
         self.inner_redirect = None;
         self.cause = CommandOutcome::Disconnected;
@@ -175,7 +175,7 @@ impl BatchTable {
         self.deadlines.0.prefetch();
     }
 
-    pub(crate) fn take(&mut self, class: ConnClass, addr: Addr, now: Time) -> u16 {
+    pub(crate) fn take(&mut self, class: ConnectionPurpose, addr: Addr, now: Time) -> u16 {
         let index = self.free.pop().unwrap_or_else(|| {
             self.table.push(CommandBatch {
                 state: BatchState::Free,
@@ -251,13 +251,17 @@ impl BatchTable {
     }
 
     /// Makes a batch wait for a client-wide operation.
-    pub(crate) fn park(&mut self, batch: u16, until: ParkReason) {
+    pub(crate) fn park(&mut self, batch: u16, until: BatchWaitReason) {
         self.at(batch).state = BatchState::Parked(until);
         self.parked.0.lower(usize::from(batch), 0);
     }
 
     /// Returns the next batch in `left` that is parked for `reason`, and makes it idle.
-    pub(crate) fn unpark(&mut self, left: &mut Range<usize>, reason: ParkReason) -> Option<u16> {
+    pub(crate) fn unpark(
+        &mut self,
+        left: &mut Range<usize>,
+        reason: BatchWaitReason,
+    ) -> Option<u16> {
         loop {
             let index = advance(left, &self.parked.0, 0)?;
             if self.table[index].state == BatchState::Parked(reason) {

@@ -12,7 +12,7 @@ const MAX_LINEAR_SCAN: usize = 16;
 
 /// The purpose of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum ConnClass {
+pub(crate) enum ConnectionPurpose {
     /// Carries the commands of all workers, pipelined.
     Shared,
     /// Carries one blocking command at a time.
@@ -27,16 +27,16 @@ pub(crate) enum ConnClass {
     Queries,
 }
 
-impl ConnClass {
+impl ConnectionPurpose {
     /// Returns the class that a command needs when it is not pipelined.
     #[inline]
-    pub(crate) fn of(kind: CommandKind) -> ConnClass {
+    pub(crate) fn of(kind: CommandKind) -> ConnectionPurpose {
         if kind == CommandKind::BlPop {
-            ConnClass::Blocking
+            ConnectionPurpose::Blocking
         } else if kind == CommandKind::Subscribe {
-            ConnClass::Subscriber
+            ConnectionPurpose::Subscriber
         } else {
-            ConnClass::Shared
+            ConnectionPurpose::Shared
         }
     }
 }
@@ -55,7 +55,7 @@ pub(crate) enum ConnState {
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct PooledConn {
     pub state: ConnState,
-    pub class: ConnClass,
+    pub class: ConnectionPurpose,
     pub addr: Addr,
     /// The address of the node reached, which differs from `addr` if that is a host name. Only
     /// trace events use it, since no library knows it.
@@ -85,7 +85,7 @@ pub(crate) struct PooledConn {
 }
 
 impl PooledConn {
-    fn begin(&mut self, class: ConnClass, addr: Addr, deadline: Time) {
+    fn begin(&mut self, class: ConnectionPurpose, addr: Addr, deadline: Time) {
         self.class = class;
         self.addr = addr;
         self.node = addr;
@@ -119,16 +119,16 @@ impl PooledConn {
 
     /// Resets the entry to its canonical free form.
     pub(crate) fn vacate(&mut self) {
-        self.begin(ConnClass::Shared, Addr(0), Time::NEVER);
+        self.begin(ConnectionPurpose::Shared, Addr(0), Time::NEVER);
     }
 }
 
 /// The class and address that make connections interchangeable.
-type PoolKey = (ConnClass, Addr);
+type PoolKey = (ConnectionPurpose, Addr);
 
 /// The pooled connections of one [`PoolKey`], ordered by rank.
 #[derive(Clone, Debug)]
-struct LoadRanking {
+struct ConnectionLoadRanking {
     purpose: PoolKey,
     count: u32,
     /// Indexed by slot.
@@ -137,17 +137,17 @@ struct LoadRanking {
 
 /// An index that avoids scanning a large pool.
 #[derive(Clone, Debug, Default)]
-struct PoolIndex {
+struct ConnectionPoolIndex {
     dialled: u32,
     /// All pooled connections with a lower number are ready.
     first_unready: u32,
     /// Built on demand, for each key that is looked up while the pool is large.
-    rankings: Vec<LoadRanking>,
+    rankings: Vec<ConnectionLoadRanking>,
 }
 
-impl PoolIndex {
+impl ConnectionPoolIndex {
     #[inline]
-    fn ranking(&mut self, purpose: PoolKey) -> Option<&mut LoadRanking> {
+    fn ranking(&mut self, purpose: PoolKey) -> Option<&mut ConnectionLoadRanking> {
         self.rankings.iter_mut().find(|one| one.purpose == purpose)
     }
 
@@ -181,7 +181,7 @@ pub(crate) struct ConnPool {
     free: Vec<u32>,
     /// The slots that are in use and not abandoned, oldest first.
     pool: VecDeque<u32>,
-    index: Unhashed<PoolIndex>,
+    index: Unhashed<ConnectionPoolIndex>,
     /// Abandoned connections in the order in which they close.
     pub lingering: VecDeque<LingeringConn>,
     /// A lower bound on all dial timeouts.
@@ -211,7 +211,7 @@ impl ConnPool {
     pub(crate) fn clear(&mut self) {
         self.has_lost = false;
         self.pool.clear();
-        let PoolIndex {
+        let ConnectionPoolIndex {
             dialled,
             first_unready,
             rankings,
@@ -250,7 +250,7 @@ impl ConnPool {
             .is_some_and(|conn| conn.state != ConnState::Free)
     }
 
-    pub(crate) fn open(&mut self, class: ConnClass, addr: Addr, deadline: Time) -> u32 {
+    pub(crate) fn open(&mut self, class: ConnectionPurpose, addr: Addr, deadline: Time) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.table.push(PooledConn {
                 state: ConnState::Free,
@@ -354,7 +354,7 @@ impl ConnPool {
                 count += 1;
                 ranks.lower(slot as usize, conn.rank());
             }
-            self.index.0.rankings.push(LoadRanking {
+            self.index.0.rankings.push(ConnectionLoadRanking {
                 purpose,
                 count,
                 ranks,
@@ -399,7 +399,7 @@ impl ConnPool {
     pub(crate) fn share(&mut self, slot: u32) {
         let conn = &mut self.table[slot as usize];
         self.index.0.withdraw(slot, conn);
-        conn.class = ConnClass::Shared;
+        conn.class = ConnectionPurpose::Shared;
         self.index.0.enter(slot, conn);
     }
 
@@ -439,7 +439,7 @@ mod tests {
         ) {
             let mut conns = ConnPool::default();
             for (step, which, node, shared) in steps {
-                let class = if shared { ConnClass::Shared } else { ConnClass::Move };
+                let class = if shared { ConnectionPurpose::Shared } else { ConnectionPurpose::Move };
                 let addr = Addr(node);
                 let used: Vec<u32> = (0..400).filter(|slot| conns.is_used(*slot)).collect();
                 if step < 20 || used.is_empty() {

@@ -3,7 +3,7 @@
 //! It consists of the latest reply to `CLUSTER SLOTS`, which is interned and shared between
 //! clients, and the few slots that `MOVED` has corrected since.
 
-use rebound_server::valkey::{Addr, HashSlot, Topologies, TopologyId, TopologyRange};
+use rebound_server::valkey::{Addr, ClusterSlotsReplies, HashSlot, TopologyId, TopologyRange};
 
 /// A client's slot map and its set of known nodes.
 #[derive(Clone, Debug, Default, Hash)]
@@ -32,7 +32,7 @@ impl SlotCache {
     }
 
     /// Replaces the map with a reply to `CLUSTER SLOTS`.
-    pub(crate) fn fill(&mut self, table: TopologyId, topologies: &Topologies) {
+    pub(crate) fn fill(&mut self, table: TopologyId, topologies: &ClusterSlotsReplies) {
         if self.table != Some(table) {
             for range in topologies.get(table) {
                 let nodes = range.replicas.iter().chain([&range.primary]);
@@ -58,7 +58,12 @@ impl SlotCache {
 
     /// Treats a `MOVED` to a node of the slot's own shard as a failover. Returns true if `to` is
     /// such a node.
-    pub(crate) fn promote(&mut self, slot: HashSlot, to: Addr, topologies: &Topologies) -> bool {
+    pub(crate) fn promote(
+        &mut self,
+        slot: HashSlot,
+        to: Addr,
+        topologies: &ClusterSlotsReplies,
+    ) -> bool {
         let has_node = |range: &&TopologyRange| range.primary == to || range.replicas.contains(&to);
         let Some(range) = self.range(slot, topologies).filter(has_node) else {
             return false;
@@ -71,7 +76,7 @@ impl SlotCache {
 
     /// Returns the owner of a slot, with corrections applied.
     #[inline]
-    pub(crate) fn owner(&self, slot: HashSlot, topologies: &Topologies) -> Option<Addr> {
+    pub(crate) fn owner(&self, slot: HashSlot, topologies: &ClusterSlotsReplies) -> Option<Addr> {
         let corrected = self
             .corrected
             .binary_search_by_key(&slot, |(slot, _)| *slot);
@@ -91,7 +96,7 @@ impl SlotCache {
         &self,
         slot: HashSlot,
         turn: u32,
-        topologies: &Topologies,
+        topologies: &ClusterSlotsReplies,
     ) -> Option<Addr> {
         let owner = self.owner(slot, topologies)?;
         let range = self.range(slot, topologies);
@@ -101,7 +106,11 @@ impl SlotCache {
         Some(replicas.unwrap_or(owner))
     }
 
-    fn range<'t>(&self, slot: HashSlot, topologies: &'t Topologies) -> Option<&'t TopologyRange> {
+    fn range<'t>(
+        &self,
+        slot: HashSlot,
+        topologies: &'t ClusterSlotsReplies,
+    ) -> Option<&'t TopologyRange> {
         let ranges = topologies.get(self.table?);
         let index = ranges.partition_point(|range| range.last < slot);
         ranges.get(index).filter(|range| range.first <= slot)
@@ -145,8 +154,8 @@ mod tests {
         }
     }
 
-    fn three() -> (Topologies, SlotCache) {
-        let mut topologies = Topologies::default();
+    fn three() -> (ClusterSlotsReplies, SlotCache) {
+        let mut topologies = ClusterSlotsReplies::default();
         let id = topologies.intern(vec![
             range(0, 99, 0, &[3, 5]),
             range(100, 100, 1, &[]),
@@ -194,7 +203,7 @@ mod tests {
         cache.correct(HashSlot(50), Addr(2));
         cache.correct(HashSlot(20), Addr(1));
         cache.correct(HashSlot(50), Addr(3));
-        let owners = |cache: &SlotCache, topologies: &Topologies| {
+        let owners = |cache: &SlotCache, topologies: &ClusterSlotsReplies| {
             [19, 20, 21, 50].map(|slot| cache.owner(HashSlot(slot), topologies).map(|addr| addr.0))
         };
         assert_eq!(

@@ -59,7 +59,7 @@ impl WorkerTimers {
 /// The stack of pending wake-ups.
 #[derive(Clone, Debug, Hash)]
 #[repr(C)]
-pub(crate) struct WakeUps {
+pub(crate) struct PendingWakeUps {
     earliest: Time,
     /// Stored inline because most clients have at most two: the next issue and a timeout.
     second: Time,
@@ -67,9 +67,9 @@ pub(crate) struct WakeUps {
     later: Vec<Time>,
 }
 
-impl Default for WakeUps {
+impl Default for PendingWakeUps {
     fn default() -> Self {
-        WakeUps {
+        PendingWakeUps {
             earliest: Time::NEVER,
             second: Time::NEVER,
             later: Vec::with_capacity(2),
@@ -77,7 +77,7 @@ impl Default for WakeUps {
     }
 }
 
-impl WakeUps {
+impl PendingWakeUps {
     pub(crate) fn clear(&mut self) {
         self.earliest = Time::NEVER;
         self.second = Time::NEVER;
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn only_earlier_wake_ups_are_asked_for() {
-        let mut wake_ups = WakeUps::default();
+        let mut wake_ups = PendingWakeUps::default();
         assert!(!wake_ups.request(Time::NEVER));
         assert!(wake_ups.request(Time(100)));
         assert!(!wake_ups.request(Time(100)));

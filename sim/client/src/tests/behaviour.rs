@@ -212,9 +212,9 @@ fn rediscovery_finds_the_primary() {
 
 #[test]
 fn p7_loops_on_role_without_delay() {
-    let ping = Mix {
+    let ping = CommandMix {
         ping: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     let replicas = |addr: Addr, command: Command, now: Time| match command {
         Command::Role if now < ms(30_100) || addr == OLD => {

@@ -241,9 +241,9 @@ fn ask_is_followed_after_asking_and_changes_nothing() {
 
 #[test]
 fn asking_goes_before_multi() {
-    let mix = Mix {
+    let mix = CommandMix {
         multi: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     let mut rig = ClientRig::new(policy_with(|_, _| {}), busy(1, mix, 1));
     let mut asked = false;
@@ -441,10 +441,10 @@ fn pipelines_are_split_by_node_and_transactions_are_not() {
     let instants: std::collections::BTreeSet<Time> = sets.iter().map(|(at, _)| *at).collect();
     assert!(instants.len() <= 3, "{instants:?}");
 
-    let mix = Mix {
+    let mix = CommandMix {
         multi: 1,
         mget: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     let mut rig = ClientRig::new(policy_with(|_, _| {}), busy(1, mix, 60));
     rig.run(ms(1_000), sharded(OLD, NEW));
@@ -481,10 +481,10 @@ fn a_pipeline_is_split_anew_after_a_lost_connection() {
 
 #[test]
 fn reads_go_to_replicas_where_the_policy_says_so() {
-    let mix = Mix {
+    let mix = CommandMix {
         get: 1,
         set: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     let policy = policy_with(|policy, cluster| {
         policy.readonly = true;

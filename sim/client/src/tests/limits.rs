@@ -201,9 +201,9 @@ fn a_transaction_may_follow_fewer_redirects() {
         hops
     };
     assert_eq!(hops(sets()), 9);
-    let multi = Mix {
+    let multi = CommandMix {
         multi: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     assert_eq!(hops(multi), 2);
 }

@@ -18,12 +18,13 @@ use std::collections::BTreeMap;
 
 use super::event::{ClientEvent, CommandOutcome};
 use super::*;
-use rebound_engine::{Chooser, Duration, StreamId, Time};
+use rebound_engine::{Duration, RandomChooser, StreamId, Time};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_server::sentinel::SentinelReply;
 use rebound_server::valkey::{
-    Addr, AddressBook, Command, CommandKind, ErrorKind, HashSlot, InfoFieldsId, NodeId, Redirect,
-    RedirectKind, ReplicationStatus, Reply, Role, Topologies, TopologyId, TopologyRange, WriteId,
+    Addr, AddressBook, ClusterSlotsReplies, Command, CommandKind, ErrorKind, HashSlot,
+    InfoFieldsId, NodeId, Redirect, RedirectKind, ReplicationStatus, Reply, Role, TopologyId,
+    TopologyRange, WriteId,
 };
 
 pub(super) const OLD: Addr = Addr(0);
@@ -127,11 +128,11 @@ pub(super) fn window(until: Time) -> impl FnMut(Addr, Command, Time) -> ServerRe
 pub(super) struct ClientRig {
     pub client: Client,
     pub spec: ClientSpec,
-    pub chooser: Chooser,
+    pub chooser: RandomChooser,
     streams: (StreamId, StreamId),
     next_write: WriteId,
     pub addresses: AddressBook,
-    pub topologies: Topologies,
+    pub topologies: ClusterSlotsReplies,
     pub now: Time,
     /// Every effect of the client, with its time.
     pub log: Vec<(Time, Effect)>,
@@ -148,7 +149,7 @@ pub(super) struct ClientRig {
 
 impl ClientRig {
     pub(super) fn new(policy: Policy, workload: Workload) -> ClientRig {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let streams = (chooser.stream("workload"), chooser.stream("policy"));
         chooser.reset(7);
         let mut client = Client::new(ClientId(3));
@@ -160,7 +161,7 @@ impl ClientRig {
         } else {
             spec
         };
-        let mut topologies = Topologies::default();
+        let mut topologies = ClusterSlotsReplies::default();
         topologies.intern(halves(OLD, NEW));
         let mut addresses = AddressBook::new([("old".into(), 6379), ("new".into(), 6379)]);
         addresses.intern("nowhere", 1).expect("room");
@@ -187,7 +188,7 @@ impl ClientRig {
     }
 
     /// A preset whose one worker issues `count` commands back to back.
-    pub(super) fn preset(name: &str, mix: Mix, count: u64) -> ClientRig {
+    pub(super) fn preset(name: &str, mix: CommandMix, count: u64) -> ClientRig {
         ClientRig::new(policy(name).expect("known"), busy(1, mix, count))
     }
 
@@ -342,9 +343,9 @@ impl ClientRig {
 }
 
 /// `workers` workers that issue `count` commands in all, back to back.
-pub(super) fn busy(workers: u16, mix: Mix, count: u64) -> Workload {
+pub(super) fn busy(workers: u16, mix: CommandMix, count: u64) -> Workload {
     Workload {
-        pace: Pace::Closed {
+        pace: WorkloadPace::Closed {
             workers,
             think: Duration::ZERO,
         },
@@ -354,10 +355,10 @@ pub(super) fn busy(workers: u16, mix: Mix, count: u64) -> Workload {
     }
 }
 
-pub(super) fn sets() -> Mix {
-    Mix {
+pub(super) fn sets() -> CommandMix {
+    CommandMix {
         set: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::event::{ClientEvent, WriteRange};
-use rebound_server::valkey::{MessageId, Tag};
+use rebound_server::valkey::{MessageId, RequestTag};
 
 fn ended_writes(rig: &ClientRig) -> Vec<WriteRange> {
     let writes = |(_, effect): &(Time, Effect)| match effect {
@@ -50,10 +50,10 @@ fn pipelines_are_sent_again_in_part_or_as_a_whole() {
     }
 }
 
-fn transactions() -> Mix {
-    Mix {
+fn transactions() -> CommandMix {
+    CommandMix {
         multi: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     }
 }
 
@@ -135,10 +135,10 @@ fn a_redirected_exec_leaves_a_connection_to_be_cleaned() {
 
 #[test]
 fn nothing_gets_into_a_transaction() {
-    let mix = Mix {
+    let mix = CommandMix {
         multi: 1,
         set: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     let mut rig = ClientRig::new(policy("no-capa").expect("known"), busy(8, mix, 200));
     rig.run(ms(2_000), |_, command, _| served(command));
@@ -233,9 +233,9 @@ fn a_redirect_to_its_sender_is_a_bounce() {
 
 #[test]
 fn a_blocking_pop_has_its_own_connection_and_as_much_time_as_it_asked_for() {
-    let mix = Mix {
+    let mix = CommandMix {
         blpop: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     let mut rig = ClientRig::preset("warm", mix, 1);
     let silent = |_: Addr, command: Command, _: Time| match command {
@@ -268,15 +268,15 @@ fn a_blocking_pop_has_its_own_connection_and_as_much_time_as_it_asked_for() {
 
 #[test]
 fn subscriptions_ignore_what_is_published() {
-    let mix = Mix {
+    let mix = CommandMix {
         subscribe: 1,
-        ..Mix::default()
+        ..CommandMix::default()
     };
     let mut rig = ClientRig::preset("no-capa", mix, 1);
     rig.run(ms(10), |_, command, _| served(command));
     rig.input(Input::Reply(
         ConnSlot(0),
-        Tag::PUSHED,
+        RequestTag::PUSHED,
         Reply::Published(MessageId(0)),
     ));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0)]);
@@ -285,11 +285,11 @@ fn subscriptions_ignore_what_is_published() {
 #[test]
 fn nothing_is_issued_after_the_drain() {
     for pace in [
-        Pace::Closed {
+        WorkloadPace::Closed {
             workers: 3,
             think: Duration::millis(1),
         },
-        Pace::Open {
+        WorkloadPace::Open {
             every: Duration::millis(1),
             max_open: 2,
         },

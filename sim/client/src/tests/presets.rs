@@ -263,7 +263,10 @@ fn clusters_have_presets_of_their_own() {
         RefreshPolicy::AtMostEvery(Duration::secs(15))
     );
     assert!(glide.moved_promotes && cluster("redis-py-cluster").moved_promotes);
-    assert_eq!(cluster("valkey-cli-cluster").send_to, SendTo::PresentNode);
+    assert_eq!(
+        cluster("valkey-cli-cluster").send_to,
+        InitialTargetNode::PresentNode
+    );
     assert_eq!(
         get("glide-cluster").command_timeout,
         Some(Duration::millis(250))

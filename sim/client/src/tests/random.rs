@@ -7,7 +7,7 @@ use proptest::prelude::*;
 fn workload(pick: u8, policy: &Policy) -> Workload {
     // Messages of publishers travel over the bus, which cluster clients do not see.
     let channels = u32::from(policy.cluster.is_none());
-    let all = Mix {
+    let all = CommandMix {
         get: 3,
         set: 3,
         incr: 1,
@@ -28,15 +28,15 @@ fn workload(pick: u8, policy: &Policy) -> Workload {
     match pick {
         0 => {}
         1 => {
-            workload.mix = Mix {
+            workload.mix = CommandMix {
                 get: 1,
                 set: 2,
-                ..Mix::default()
+                ..CommandMix::default()
             };
             workload.pipeline = 5;
         }
         _ => {
-            workload.pace = Pace::Open {
+            workload.pace = WorkloadPace::Open {
                 every: Duration::millis(1),
                 max_open: 6,
             };
@@ -81,7 +81,7 @@ fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Server
 }
 
 /// A preset that does not wait forever for what these servers never answer.
-fn impatient(preset: &Preset) -> Policy {
+fn impatient(preset: &ClientLibraryPreset) -> Policy {
     let mut policy = preset.policy();
     policy.command_timeout = policy.command_timeout.or(Some(Duration::secs(5)));
     policy
@@ -152,7 +152,7 @@ proptest! {
                 let mut policy = preset.policy();
                 policy.command_timeout = Some(Duration::millis(40));
                 let mut workload = workload(0, &policy);
-                workload.pace = Pace::Closed { workers: 1, think: Duration(think) };
+                workload.pace = WorkloadPace::Closed { workers: 1, think: Duration(think) };
                 workload.commands = Some(60);
                 workload.mix.subscribe *= u32::from(subscribes);
                 let mut serve = whim(&dice, policy.cluster.is_some());

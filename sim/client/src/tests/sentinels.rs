@@ -70,7 +70,7 @@ fn node_redis_dials_a_lost_node_while_it_asks() {
 /// waited for one of them dials the same node, because the client knows no other primary yet.
 #[test]
 fn a_command_survives_when_the_known_primary_turns_out_to_be_a_replica() {
-    let closes_replicas = |preset: &&Preset| {
+    let closes_replicas = |preset: &&ClientLibraryPreset| {
         let sentinel = preset.policy().sentinel;
         sentinel.is_some_and(|policy| policy.close_replica)
     };
@@ -78,8 +78,8 @@ fn a_command_survives_when_the_known_primary_turns_out_to_be_a_replica() {
     assert!(!presets.is_empty());
     for preset in presets {
         // Each blocking pop opens a connection, so one of them is always being dialled.
-        let mut workload = busy(1, Mix { blpop: 1, ..sets() }, 100);
-        workload.pace = Pace::Open {
+        let mut workload = busy(1, CommandMix { blpop: 1, ..sets() }, 100);
+        workload.pace = WorkloadPace::Open {
             every: Duration::micros(300),
             max_open: 100,
         };

@@ -5,7 +5,7 @@ use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, HostId};
 use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, Command, Config, HostClock, Input, NodeId, Reply, Request,
-    StartMode, Tag,
+    RequestTag, StartMode,
 };
 
 use super::{ClientHandle, Harness, HarnessConnection};
@@ -116,7 +116,7 @@ impl Harness {
         } = self.connections[client.0];
         if open {
             let request = Request {
-                tag: Tag::own(0),
+                tag: RequestTag::own(0),
                 command,
             };
             self.server_mut(node).deliver(Input::Request(slot, request));

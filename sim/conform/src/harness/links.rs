@@ -4,13 +4,13 @@ use std::collections::VecDeque;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId};
-use rebound_sim::valkey::{Addr, Command, ConnSlot, Input, LinkNo, Message, NodeId};
+use rebound_sim::valkey::{Addr, Command, ConnSlot, Input, Message, NodeId, PrimaryLinkId};
 
 use super::Harness;
 
 /// An item in flight on a link.
 #[derive(Copy, Clone)]
-enum LinkItem {
+enum InFlightLinkMessage {
     Message(Message),
     /// The sender has closed the connection.
     End,
@@ -19,12 +19,12 @@ enum LinkItem {
 /// A connection between servers.
 pub(super) struct ServerLink {
     pub(super) from: NodeId,
-    number: LinkNo,
+    number: PrimaryLinkId,
     pub(super) to: NodeId,
     slot: ConnSlot,
     /// Items in flight towards `to`, with their arrival times.
-    forward: VecDeque<(Time, LinkItem)>,
-    backward: VecDeque<(Time, LinkItem)>,
+    forward: VecDeque<(Time, InFlightLinkMessage)>,
+    backward: VecDeque<(Time, InFlightLinkMessage)>,
     opener_open: bool,
     accepter_open: bool,
     /// Set while `REPLCONF listening-port` or its reply is travelling without delay.
@@ -32,7 +32,7 @@ pub(super) struct ServerLink {
 }
 
 impl ServerLink {
-    fn queue(&mut self, forward: bool) -> &mut VecDeque<(Time, LinkItem)> {
+    fn queue(&mut self, forward: bool) -> &mut VecDeque<(Time, InFlightLinkMessage)> {
         if forward {
             &mut self.forward
         } else {
@@ -56,7 +56,7 @@ pub struct WireRecord {
     /// The node that accepted the connection.
     pub to: NodeId,
     /// The opener's number for the connection.
-    pub link: LinkNo,
+    pub link: PrimaryLinkId,
     /// The event.
     pub what: WireEvent,
 }
@@ -104,16 +104,16 @@ impl Harness {
         self.early.push((from, to));
     }
 
-    fn skips_delay(&mut self, index: usize, forward: bool, what: LinkItem) -> bool {
+    fn skips_delay(&mut self, index: usize, forward: bool, what: InFlightLinkMessage) -> bool {
         let link = &mut self.links[index];
         if !self.early.contains(&(link.from, link.to)) {
             return false;
         }
         let address = match what {
-            LinkItem::Message(Message::Request(request)) => {
+            InFlightLinkMessage::Message(Message::Request(request)) => {
                 matches!(request.command, Command::ReplConfAddress(_))
             }
-            LinkItem::Message(_) | LinkItem::End => false,
+            InFlightLinkMessage::Message(_) | InFlightLinkMessage::End => false,
         };
         if forward {
             link.skipping_delay |= address;
@@ -122,7 +122,7 @@ impl Harness {
         std::mem::take(&mut link.skipping_delay)
     }
 
-    fn enqueue(&mut self, index: usize, forward: bool, what: LinkItem) {
+    fn enqueue(&mut self, index: usize, forward: bool, what: InFlightLinkMessage) {
         let delay = if self.skips_delay(index, forward, what) {
             Duration::ZERO
         } else {
@@ -132,7 +132,7 @@ impl Harness {
         self.links[index].queue(forward).push_back((at, what));
     }
 
-    pub(super) fn dial(&mut self, node: NodeId, number: LinkNo, to: Addr) {
+    pub(super) fn dial(&mut self, node: NodeId, number: PrimaryLinkId, to: Addr) {
         let refused = Input::LinkFailed(number, ConnectFailure::Refused);
         let Some(to) = self.addresses.node(to) else {
             return self.server_mut(node).deliver(refused);
@@ -182,7 +182,7 @@ impl Harness {
         self.links.iter().position(is)
     }
 
-    fn opened(&self, node: NodeId, number: LinkNo) -> Option<usize> {
+    fn opened(&self, node: NodeId, number: PrimaryLinkId) -> Option<usize> {
         let is = |link: &ServerLink| link.from == node && link.number == number && link.opener_open;
         self.links.iter().position(is)
     }
@@ -194,10 +194,15 @@ impl Harness {
         if matches!(message, Message::Reply { .. }) {
             self.record_wire(index, WireEvent::Answered(message));
         }
-        self.enqueue(index, false, LinkItem::Message(message));
+        self.enqueue(index, false, InFlightLinkMessage::Message(message));
     }
 
-    pub(super) fn send_from_opener(&mut self, node: NodeId, number: LinkNo, message: Message) {
+    pub(super) fn send_from_opener(
+        &mut self,
+        node: NodeId,
+        number: PrimaryLinkId,
+        message: Message,
+    ) {
         if let Message::Request(request) = message
             && !matches!(request.command, Command::ReplConfAck(_))
         {
@@ -212,7 +217,7 @@ impl Harness {
             return;
         };
         self.record_wire(index, WireEvent::Sent(message));
-        self.enqueue(index, true, LinkItem::Message(message));
+        self.enqueue(index, true, InFlightLinkMessage::Message(message));
     }
 
     /// Closes the accepter's end. Data that it sent earlier arrives first.
@@ -221,13 +226,13 @@ impl Harness {
             return;
         };
         self.links[index].accepter_open = false;
-        self.enqueue(index, false, LinkItem::End);
+        self.enqueue(index, false, InFlightLinkMessage::End);
         if self.delay_of(index, false) == Duration::ZERO {
             self.deliver(index, false);
         }
     }
 
-    pub(super) fn link_closed_by_opener(&mut self, node: NodeId, number: LinkNo) {
+    pub(super) fn link_closed_by_opener(&mut self, node: NodeId, number: PrimaryLinkId) {
         let Some(index) = self.opened(node, number) else {
             return;
         };
@@ -238,7 +243,7 @@ impl Harness {
             // Held data is lost with the connection.
             self.links[index].forward.clear();
         }
-        self.enqueue(index, true, LinkItem::End);
+        self.enqueue(index, true, InFlightLinkMessage::End);
         if self.delay_of(index, true) == Duration::ZERO {
             self.deliver(index, true);
         }
@@ -259,26 +264,27 @@ impl Harness {
         let (from, to, slot, number) = (link.from, link.to, link.slot, link.number);
         let in_flight = link.queue(forward);
         let due = in_flight.iter().take_while(|(at, _)| *at <= until).count();
-        let arrived: Vec<LinkItem> = in_flight.drain(..due).map(|(_, what)| what).collect();
+        let arrived: Vec<InFlightLinkMessage> =
+            in_flight.drain(..due).map(|(_, what)| what).collect();
         for what in &arrived {
             let link = &mut self.links[index];
             match (forward, *what) {
                 (true, _) if !link.accepter_open => {}
                 (false, _) if !link.opener_open => {}
-                (true, LinkItem::Message(Message::Request(request))) => {
+                (true, InFlightLinkMessage::Message(Message::Request(request))) => {
                     self.server_mut(to).deliver(Input::Request(slot, request));
                 }
-                (true, LinkItem::Message(_)) => {}
-                (false, LinkItem::Message(message)) => {
+                (true, InFlightLinkMessage::Message(_)) => {}
+                (false, InFlightLinkMessage::Message(message)) => {
                     self.server_mut(from)
                         .deliver(Input::LinkMessage(number, message));
                 }
-                (true, LinkItem::End) => {
+                (true, InFlightLinkMessage::End) => {
                     link.accepter_open = false;
                     self.server_mut(to)
                         .deliver(Input::Closed(slot, CloseReason::Fin));
                 }
-                (false, LinkItem::End) => {
+                (false, InFlightLinkMessage::End) => {
                     link.opener_open = false;
                     self.server_mut(from).deliver(Input::LinkClosed(number));
                 }

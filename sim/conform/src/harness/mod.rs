@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_sim::valkey::{
-    Addr, AddressBook, Behaviour, Command, Config, ConnSlot, Effect, FailoverState, HostClock,
-    Input, Message, NodeId, Payloads, RandomSource, Reply, Request, Server, ServerEvent, StartMode,
-    Tag, Topologies, Turn,
+    Addr, AddressBook, Behaviour, ClusterSlotsReplies, Command, Config, ConnSlot, Effect,
+    EventLoopTurn, FailoverState, HostClock, Input, Message, MessagePayloads, NodeId, RandomSource,
+    Reply, Request, RequestTag, Server, ServerEvent, StartMode,
 };
 
 use links::ServerLink;
@@ -63,9 +63,9 @@ pub struct Harness {
     /// [`Harness::take_readable`].
     readable: Vec<ClientHandle>,
     addresses: AddressBook,
-    payloads: Payloads,
+    payloads: MessagePayloads,
     /// The nodes' replies to `CLUSTER SLOTS`.
-    pub topologies: Topologies,
+    pub topologies: ClusterSlotsReplies,
     chance: FixedRandom,
     bus: bus::HarnessBus,
     /// Held directions, as (opener, accepter, forward).
@@ -165,8 +165,8 @@ impl Harness {
             by_slot: BTreeMap::new(),
             readable: Vec::new(),
             addresses,
-            payloads: Payloads::default(),
-            topologies: Topologies::default(),
+            payloads: MessagePayloads::default(),
+            topologies: ClusterSlotsReplies::default(),
             chance: FixedRandom(1),
             bus: bus::HarnessBus::default(),
             held: Vec::new(),
@@ -240,7 +240,7 @@ impl Harness {
     fn with_turn(
         &mut self,
         node: NodeId,
-        act: impl FnOnce(&mut Server, &mut Turn<'_>, Option<Addr>),
+        act: impl FnOnce(&mut Server, &mut EventLoopTurn<'_>, Option<Addr>),
     ) {
         let mut effects = Vec::new();
         let entry = &mut self.nodes[usize::from(node.0)];
@@ -391,7 +391,7 @@ impl Harness {
     pub fn send(&mut self, client: ClientHandle, command: Command) {
         let HarnessConnection { node, slot, .. } = self.connections[client.0];
         let request = Request {
-            tag: Tag::own(0),
+            tag: RequestTag::own(0),
             command,
         };
         self.server_mut(node).deliver(Input::Request(slot, request));

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::rc::Rc;
 
-use rebound_engine::{Chooser, Time};
-use rebound_host::resp::{Decoder, encode};
+use rebound_engine::{RandomChooser, Time};
+use rebound_host::resp::{RespDecoder, encode};
 use rebound_net::{CloseReason, ConnId, ConnectFailure, HostId, TcpEvent};
 use rebound_sim::client::{
     Client, ClientEvent, ClientId, ClientSpec, ClientStreams, CommandOutcome, ConnSlot, Context,
@@ -17,7 +17,8 @@ use rebound_sim::scenario::LIVE_FALLBACK;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Addr, ClientGuard, Command, NodeId, ReplicationStatus, Reply, Request, Tag, Topologies, WriteId,
+    Addr, ClusterSlotsReplies, Command, NodeId, RedirectLoopGuard, ReplicationStatus, Reply,
+    Request, RequestTag, WriteId,
 };
 use rebound_sim::world::client_specs;
 use tokio::net::TcpStream;
@@ -25,7 +26,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::AbortHandle;
 
 use super::command_log::CommandLog;
-use super::context::LiveContext;
+use super::context::LiveRunState;
 use super::lost_writes::{FinalNodeData, WriteLog};
 use super::net::relay::{collect, deliver, write_all};
 use crate::answer::{Resp, answer, topology};
@@ -51,9 +52,9 @@ struct LiveClient {
 /// The mutable state of all clients.
 struct LiveClientState {
     ports: Vec<LiveClient>,
-    chooser: Chooser,
+    chooser: RandomChooser,
     next_write: WriteId,
-    topologies: Topologies,
+    topologies: ClusterSlotsReplies,
     connections: u32,
     ops: CommandLog,
     written: WriteLog,
@@ -62,17 +63,17 @@ struct LiveClientState {
 
 /// All clients of a live run.
 pub struct LiveClients {
-    context: Rc<LiveContext>,
+    context: Rc<LiveRunState>,
     specs: Vec<ClientSpec>,
     shared: RefCell<LiveClientState>,
 }
 
 impl LiveClients {
     /// Creates the plan's clients. They make the random choices of the model's run with this seed.
-    pub fn new(context: Rc<LiveContext>, seed: u64) -> Rc<LiveClients> {
+    pub fn new(context: Rc<LiveRunState>, seed: u64) -> Rc<LiveClients> {
         let plan = context.plan.clone();
-        let specs = client_specs(&plan, ClientGuard::AsLibrary);
-        let mut chooser = Chooser::default();
+        let specs = client_specs(&plan, RedirectLoopGuard::AsLibrary);
+        let mut chooser = RandomChooser::default();
         let ports = (0..plan.clients()).map(|number| {
             let (group, _place) = plan.group_of(number);
             let mut client = Client::new(ClientId(number));
@@ -95,7 +96,7 @@ impl LiveClients {
                 ports,
                 chooser,
                 next_write: WriteId(0),
-                topologies: Topologies::default(),
+                topologies: ClusterSlotsReplies::default(),
                 connections: 0,
                 ops: CommandLog::new(&context.plan),
                 written: WriteLog::default(),
@@ -307,7 +308,7 @@ impl LiveClients {
     }
 
     /// Passes each complete reply to the client.
-    fn decode_replies(self: &Rc<LiveClients>, key: ConnectionKey, decoder: &mut Decoder) {
+    fn decode_replies(self: &Rc<LiveClients>, key: ConnectionKey, decoder: &mut RespDecoder) {
         loop {
             match decoder.next_frame() {
                 Ok(Some(reply)) => self.reply(key, &reply),
@@ -344,7 +345,7 @@ impl LiveClients {
             (Some(asked), _) => asked,
             // The model's servers put this tag on pushed messages.
             (None, true) => Request {
-                tag: Tag::PUSHED,
+                tag: RequestTag::PUSHED,
                 command: Command::Ping,
             },
             (None, false) => {
@@ -447,7 +448,7 @@ async fn connect(
         write_all(&stream, &chunk.bytes).await
     });
     let read = collect(backward, (Vec::new(), &stream), inwards, async |_| ());
-    let mut decoder = Decoder::default();
+    let mut decoder = RespDecoder::default();
     let decode = deliver(backward, received, async |chunk, _| {
         decoder.push(&chunk.bytes);
         clients.decode_replies(key, &mut decoder);

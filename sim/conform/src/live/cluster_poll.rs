@@ -9,9 +9,9 @@ use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, ServerEvent};
 use serde_json::{Map, Value};
 
-use super::context::{LiveContext, node_letter};
+use super::context::{LiveRunState, node_letter};
 use super::net::admin_connection::DirectConnection;
-use crate::recording::{ClusterNodesEntry, LineEvent};
+use crate::recording::{ClusterNodesEntry, RecordedEvent};
 
 const PERIOD: Duration = Duration::from_millis(20);
 
@@ -27,7 +27,7 @@ const FIELDS: [&str; 7] = [
 ];
 
 /// Parses `CLUSTER NODES`, with the nodes' letters in place of their IDs.
-pub(super) fn nodes(context: &LiveContext, text: &str) -> BTreeMap<String, ClusterNodesEntry> {
+pub(super) fn nodes(context: &LiveRunState, text: &str) -> BTreeMap<String, ClusterNodesEntry> {
     let ids: BTreeMap<String, String> = context
         .ids()
         .map(|node| (cluster_id(node), node_letter(node)))
@@ -110,7 +110,7 @@ struct LastClusterPoll {
 }
 
 /// Polls a node until the run ends.
-pub(super) async fn poll(context: Rc<LiveContext>, node: NodeId) {
+pub(super) async fn poll(context: Rc<LiveRunState>, node: NodeId) {
     let mut conn: Option<DirectConnection> = None;
     let mut last = LastClusterPoll::default();
     loop {
@@ -146,7 +146,7 @@ async fn ask(conn: &mut DirectConnection) -> std::io::Result<[String; 2]> {
 
 /// Records the changes since the last poll.
 fn record_changes(
-    context: &LiveContext,
+    context: &LiveRunState,
     node: NodeId,
     last: &mut LastClusterPoll,
     [nodes_text, info_text]: [String; 2],
@@ -156,14 +156,14 @@ fn record_changes(
     let mut changed = now.clone();
     changed.retain(|name, view| last.nodes.get(name) != Some(&*view));
     if !changed.is_empty() {
-        context.record_line(&who, LineEvent::Nodes { d: changed });
+        context.record_line(&who, RecordedEvent::Nodes { d: changed });
         last.nodes = now;
     }
     let now = info(&info_text);
     let mut changed = now.clone();
     changed.retain(|name, value| last.info.get(name) != Some(&*value));
     if !changed.is_empty() {
-        context.record_line(&who, LineEvent::ClusterInfo { d: changed });
+        context.record_line(&who, RecordedEvent::ClusterInfo { d: changed });
     }
     let state = health(&now);
     if (state == ClusterHealth::Ok) != (last.health == ClusterHealth::Ok) {

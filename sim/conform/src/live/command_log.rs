@@ -11,9 +11,9 @@ use rebound_sim::valkey::{NodeId, RedirectKind};
 use rebound_view::RunState;
 use serde_json::Value;
 
-use super::context::{LiveContext, node_letter};
+use super::context::{LiveRunState, node_letter};
 use crate::answer::Resp;
-use crate::recording::{FailedAttempt, LineEvent, RecordedHop};
+use crate::recording::{FailedAttempt, RecordedEvent, RecordedRedirect};
 
 /// A command as it was first sent.
 struct SentCommand {
@@ -59,7 +59,7 @@ impl CommandLog {
     /// Handles a client's trace event, and writes an `op` line if a command ends.
     pub fn note(
         &mut self,
-        context: &LiveContext,
+        context: &LiveRunState,
         policy: &Policy,
         now: Time,
         event: &Event,
@@ -94,16 +94,16 @@ impl CommandLog {
                     FailedAttempt(node_letter(node), context.millis_at(now), code.to_owned())
                 });
                 let via = sent.iter().flat_map(|sent| &sent.via);
-                let hops: Vec<RecordedHop> = (open.path.iter().zip(via))
+                let hops: Vec<RecordedRedirect> = (open.path.iter().zip(via))
                     .map(|(hop, via)| {
                         let (host, port) = context.real_address(hop.to);
                         let text = format!("-{via} {host}:{port}");
-                        RecordedHop(node_letter(hop.from), context.millis_at(hop.at), text)
+                        RecordedRedirect(node_letter(hop.from), context.millis_at(hop.at), text)
                     })
                     .collect();
                 let first = open.path.first().map(|hop| hop.from);
                 let start = sent.as_ref().map(|sent| sent.to).or(first);
-                let line = LineEvent::Op {
+                let line = RecordedEvent::Op {
                     kind: match (policy.capa, policy.readonly) {
                         (true, true) => "capa+ro",
                         (true, false) => "capa",

@@ -18,12 +18,12 @@ use tokio::sync::{Notify, oneshot};
 
 use super::error::LiveError;
 use super::net::admin_connection::DirectConnection;
-use super::net::faults::LivePaths;
-use super::net::relay::RelayPath;
+use super::net::faults::LiveNetworkFaults;
+use super::net::relay::EmulatedNetworkPath;
 use super::process::ports::ServerPorts;
 use super::process::server::LiveProcess;
 use crate::observe::observed::ObservedRun;
-use crate::recording::{LineEvent, RecordedLine};
+use crate::recording::{RecordedEvent, RecordingFileLine};
 
 /// A node of a live run.
 pub struct LiveNode {
@@ -34,7 +34,7 @@ pub struct LiveNode {
     /// Its shard at the last poll, identified by the shard's initial primary.
     pub shard: Cell<NodeId>,
     /// Its latest state from any source, for triggers.
-    pub known: Cell<LatestState>,
+    pub known: Cell<LatestNodeRole>,
     /// True from sending `FAILOVER` until the hand-over is seen to end.
     pub handing_over: Cell<bool>,
     /// The time of the last `SIGCONT`. A state change seen since then cannot be earlier.
@@ -48,7 +48,7 @@ pub struct LiveNode {
 /// A node's latest known role and failover state. Each has a timestamp, because a poll's reply may
 /// be older than what a proxy or the operator has seen.
 #[derive(Copy, Clone, Debug)]
-pub struct LatestState {
+pub struct LatestNodeRole {
     /// `None` until the process has first reported it.
     pub role: Option<Role>,
     role_at: Time,
@@ -56,10 +56,10 @@ pub struct LatestState {
     failover_at: Time,
 }
 
-impl LatestState {
+impl LatestNodeRole {
     /// Returns the state of a process that started by `at` and has not reported yet.
-    pub fn nothing(at: Time) -> LatestState {
-        LatestState {
+    pub fn nothing(at: Time) -> LatestNodeRole {
+        LatestNodeRole {
             role: None,
             role_at: at,
             failover: FailoverState::NoFailover,
@@ -68,15 +68,15 @@ impl LatestState {
     }
 
     /// Returns a node's state at the start of the run.
-    pub(crate) fn at_first(replica: bool) -> LatestState {
+    pub(crate) fn at_first(replica: bool) -> LatestNodeRole {
         let role = if replica {
             Role::Replica
         } else {
             Role::Primary
         };
-        LatestState {
+        LatestNodeRole {
             role: Some(role),
-            ..LatestState::nothing(Time::ZERO)
+            ..LatestNodeRole::nothing(Time::ZERO)
         }
     }
 
@@ -90,7 +90,7 @@ impl LatestState {
         news
     }
 
-    /// Like [`LatestState::update_role`], for the failover state.
+    /// Like [`LatestNodeRole::update_role`], for the failover state.
     pub(crate) fn update_failover(&mut self, state: FailoverState, asked: Time, now: Time) -> bool {
         let news = self.failover != state && asked >= self.failover_at;
         if news {
@@ -101,28 +101,28 @@ impl LatestState {
 }
 
 /// A timeline item that waits for its trigger.
-struct ArmedItem {
+struct ArmedTimelineStep {
     item: usize,
     trigger: Trigger,
     not_before: Time,
 }
 
 /// The shared state of a live run.
-pub struct LiveContext {
+pub struct LiveRunState {
     pub plan: Arc<Plan>,
     pub nodes: Vec<LiveNode>,
     pub sentinels: Vec<LiveSentinel>,
     /// The Sentinel that was elected last.
     pub leader: Cell<Option<SentinelId>>,
-    pub paths: LivePaths,
+    pub paths: LiveNetworkFaults,
     /// The handshakes that the proxies have observed.
     pub observed: RefCell<ObservedRun>,
     /// Time zero of the recording.
     pub origin: Instant,
     began: Cell<Option<Instant>>,
-    lines: RefCell<Vec<RecordedLine>>,
+    lines: RefCell<Vec<RecordingFileLine>>,
     records: RefCell<Vec<Record>>,
-    waiting: RefCell<Vec<ArmedItem>>,
+    waiting: RefCell<Vec<ArmedTimelineStep>>,
     /// The queue of triggered items that still have a delay.
     pub due: UnboundedSender<usize>,
     /// True once all faults have healed.
@@ -140,20 +140,20 @@ pub fn node_letter(node: NodeId) -> String {
     char::from(b'A' + node.0 as u8).to_string()
 }
 
-impl LiveContext {
+impl LiveRunState {
     pub fn new(
         plan: Arc<Plan>,
         (nodes, sentinels): (Vec<LiveNode>, Vec<LiveSentinel>),
         due: UnboundedSender<usize>,
         origin: Instant,
-    ) -> Rc<LiveContext> {
-        Rc::new(LiveContext {
+    ) -> Rc<LiveRunState> {
+        Rc::new(LiveRunState {
             observed: RefCell::new(ObservedRun::new(&plan, Time::ZERO)),
             plan,
             nodes,
             sentinels,
             leader: Cell::new(None),
-            paths: LivePaths::default(),
+            paths: LiveNetworkFaults::default(),
             origin,
             began: Cell::new(None),
             lines: RefCell::new(Vec::new()),
@@ -193,13 +193,13 @@ impl LiveContext {
 
     /// Records a named position in the script.
     pub(crate) fn record_mark(&self, what: String) {
-        self.record_line("lab", LineEvent::Mark { what });
+        self.record_line("lab", RecordedEvent::Mark { what });
     }
 
     /// Records a signal to the process that recordings call `node`.
     pub(crate) fn record_signal(&self, node: String, sig: &str) {
         let sig = sig.to_owned();
-        self.record_line("lab", LineEvent::Signal { node, sig });
+        self.record_line("lab", RecordedEvent::Signal { node, sig });
     }
 
     /// Returns the host and the process's own port for an address of the plan, or `None` if nothing
@@ -240,7 +240,7 @@ impl LiveContext {
         let mut server = server.borrow_mut();
         server.start()?;
         self.paths.notify_change();
-        let event = LineEvent::Start {
+        let event = RecordedEvent::Start {
             node: name,
             port: server.ports.own,
             announced: Some(server.ports.proxy),
@@ -273,7 +273,7 @@ impl LiveContext {
             StepTiming::When {
                 trigger,
                 not_before,
-            } => Some(ArmedItem {
+            } => Some(ArmedTimelineStep {
                 item,
                 trigger,
                 not_before,
@@ -311,7 +311,7 @@ impl LiveContext {
     }
 
     /// Appends a line to the recording.
-    pub fn record_line(&self, who: impl Into<String>, event: LineEvent) {
+    pub fn record_line(&self, who: impl Into<String>, event: RecordedEvent) {
         self.record_line_ago(std::time::Duration::ZERO, who, event);
     }
 
@@ -320,10 +320,10 @@ impl LiveContext {
         &self,
         ago: std::time::Duration,
         who: impl Into<String>,
-        event: LineEvent,
+        event: RecordedEvent,
     ) {
         let t = ((self.millis() - ago.as_secs_f64() * 1e3).max(0.0) * 1e3).round() / 1e3;
-        self.lines.borrow_mut().push(RecordedLine {
+        self.lines.borrow_mut().push(RecordingFileLine {
             t,
             who: who.into(),
             event,
@@ -337,7 +337,7 @@ impl LiveContext {
         }
     }
 
-    pub(crate) fn take_lines(&self) -> Vec<RecordedLine> {
+    pub(crate) fn take_lines(&self) -> Vec<RecordingFileLine> {
         self.lines.take()
     }
 
@@ -409,8 +409,8 @@ impl LiveContext {
     }
 
     /// Returns the emulated path between two hosts.
-    pub(crate) fn route(&self, ends: (HostId, HostId)) -> RelayPath<'_> {
-        RelayPath {
+    pub(crate) fn route(&self, ends: (HostId, HostId)) -> EmulatedNetworkPath<'_> {
+        EmulatedNetworkPath {
             plan: &self.plan,
             paths: &self.paths,
             ends,
@@ -455,7 +455,7 @@ mod tests {
     #[test]
     fn a_stale_report_is_ignored() {
         let at = |ms| Time(rebound_engine::Duration::millis(ms).0);
-        let mut known = LatestState::nothing(Time::ZERO);
+        let mut known = LatestNodeRole::nothing(Time::ZERO);
         assert!(known.update_role(Role::Primary, at(1), at(2)));
         assert!(known.update_failover(FailoverState::WaitForSync, at(10), at(10)));
         assert!(!known.update_failover(FailoverState::NoFailover, at(9), at(11)));

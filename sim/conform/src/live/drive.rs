@@ -17,9 +17,9 @@ use tokio::task::{LocalSet, spawn_local};
 
 use super::clients::LiveClients;
 use super::context::{
-    LatestState, LiveContext, LiveNode, LiveSentinel, OperatorBatch, node_letter,
+    LatestNodeRole, LiveNode, LiveRunState, LiveSentinel, OperatorBatch, node_letter,
 };
-use super::error::{AttemptError, LiveError};
+use super::error::{LiveAttemptError, LiveError};
 use super::lag::LagMonitor;
 use super::net::listener::ProxyListener;
 use super::process::binary::ServerBinary;
@@ -28,7 +28,7 @@ use super::process::cluster_config::nodes_conf;
 use super::process::ports::{BusPorts, ServerPorts, free_port, free_ports_apart};
 use super::process::server::{InitialTopology, LiveProcess};
 use super::proxy::{bus, replication};
-use super::stagger::Stagger;
+use super::stagger::StartupDelays;
 use super::timeline::LiveTimeline;
 use super::unblock::unblock_pops;
 use super::{cluster_poll, operator, poll, sentinels, startup};
@@ -37,12 +37,12 @@ use crate::observe::findings::{LiveFindings, run_checks};
 use crate::observe::live_plan::STEP_JITTER;
 use crate::observe::observed::ObservedRun;
 use crate::observe::sentinels::SentinelHistory;
-use crate::recording::{DRIVEN, LineEvent, RecordedLine};
+use crate::recording::{DRIVEN, RecordedEvent, RecordingFileLine};
 
 /// The results of a run on real servers.
 pub struct LiveRun {
     /// The recording.
-    pub lines: Vec<RecordedLine>,
+    pub lines: Vec<RecordingFileLine>,
     /// The observable behaviour, for comparison with the model's.
     pub seen: ObservedRun,
     /// The findings of the checks.
@@ -106,14 +106,14 @@ pub fn drive(
         let local = LocalSet::new();
         let outcome = local.block_on(&runtime, attempt(plan, binary, seed, n, patience));
         match outcome {
-            Err(AttemptError::PortTaken(_)) if tries < MAX_ATTEMPTS => {}
-            Err(AttemptError::Unready(_)) if tries == 1 => {}
+            Err(LiveAttemptError::PortTaken(_)) if tries < MAX_ATTEMPTS => {}
+            Err(LiveAttemptError::Unready(_)) if tries == 1 => {}
             Err(error) => {
-                let underway = matches!(error, AttemptError::Underway(_));
-                let (AttemptError::PortTaken(why)
-                | AttemptError::Unready(why)
-                | AttemptError::Underway(why)
-                | AttemptError::Other(why)) = error;
+                let underway = matches!(error, LiveAttemptError::Underway(_));
+                let (LiveAttemptError::PortTaken(why)
+                | LiveAttemptError::Unready(why)
+                | LiveAttemptError::Underway(why)
+                | LiveAttemptError::Other(why)) = error;
                 let server = binary.path.display();
                 return Err(LiveError {
                     message: format!("{} on {server} ({}): {why}", plan.name, binary.label),
@@ -131,7 +131,7 @@ async fn attempt(
     seed: u64,
     n: u32,
     patience: Duration,
-) -> Result<LiveRun, AttemptError> {
+) -> Result<LiveRun, LiveAttemptError> {
     // Declared first so that it is dropped last: the servers write to it until they die.
     let folder = ServerDirectory::new()?;
     let origin = Instant::now();
@@ -145,10 +145,10 @@ async fn attempt(
         LiveSentinel::new(binary, (&**plan, SentinelId(id)), &root, all)
     });
     let sentinels = sentinels.collect::<Result<Vec<_>, _>>()?;
-    let context = LiveContext::new(plan.clone(), (nodes, sentinels), due, origin);
+    let context = LiveRunState::new(plan.clone(), (nodes, sentinels), due, origin);
     let timeline = LiveTimeline::new(context.clone());
     let clients = LiveClients::new(context.clone(), seed);
-    let event = LineEvent::Meta {
+    let event = RecordedEvent::Meta {
         label: binary.label.clone(),
         version: binary.version.clone(),
         scenario: DRIVEN.to_owned(),
@@ -156,7 +156,7 @@ async fn attempt(
         n,
     };
     context.record_line("lab", event);
-    let stagger = Stagger::of(plan, &binary.label, u64::from(n) ^ seed.rotate_left(32));
+    let stagger = StartupDelays::of(plan, &binary.label, u64::from(n) ^ seed.rotate_left(32));
     for (after, node) in stagger.starts {
         tokio::time::sleep_until((origin + after).into()).await;
         context.start(node_letter(node), &context.node(node).server)?;
@@ -173,7 +173,7 @@ async fn attempt(
         tokio::time::sleep(stagger.rest).await;
     }
     startup::record_topology(&context);
-    context.record_line("lab", LineEvent::Paired);
+    context.record_line("lab", RecordedEvent::Paired);
     for (node, orders) in context.ids().zip(orders) {
         spawn_local(operator::run(timeline.clone(), node, orders));
     }
@@ -210,7 +210,7 @@ fn nodes(
     binary: &ServerBinary,
     root: &Path,
     ports: &[ServerPorts],
-) -> Result<(Vec<LiveNode>, Vec<UnboundedReceiver<OperatorBatch>>), AttemptError> {
+) -> Result<(Vec<LiveNode>, Vec<UnboundedReceiver<OperatorBatch>>), LiveAttemptError> {
     let (mut nodes, mut orders) = (Vec::new(), Vec::new());
     for (id, (node, own)) in plan.nodes.iter().zip(ports).enumerate() {
         let begins = match &plan.cluster {
@@ -235,7 +235,7 @@ fn nodes(
             ports: *own,
             belief: Cell::new(ReplicationStatus::default()),
             shard: Cell::new(plan.root_of(NodeId(id as u16))),
-            known: Cell::new(LatestState::at_first(node.replica_of.is_some())),
+            known: Cell::new(LatestNodeRole::at_first(node.replica_of.is_some())),
             handing_over: Cell::new(false),
             resumed_at: Cell::new(Time::ZERO),
             shutting_down: Cell::new(false),
@@ -252,8 +252,9 @@ type NodeListeners = (ProxyListener, Option<ProxyListener>);
 fn listeners(
     plan: &Plan,
     binary: &ServerBinary,
-) -> Result<(Vec<ServerPorts>, Vec<NodeListeners>), AttemptError> {
-    let none = |error: std::io::Error| AttemptError::Other(format!("no port for a proxy: {error}"));
+) -> Result<(Vec<ServerPorts>, Vec<NodeListeners>), LiveAttemptError> {
+    let none =
+        |error: std::io::Error| LiveAttemptError::Other(format!("no port for a proxy: {error}"));
     let ambiguous = plan.nodes.len() > 2
         || plan.cluster.is_some()
         || plan.sentinel.is_some()
@@ -285,7 +286,9 @@ fn listeners(
 }
 
 /// Allocates the ports of all Sentinels and their proxies. Each connects from its own address.
-fn sentinel_listeners(plan: &Plan) -> Result<(Vec<ServerPorts>, Vec<ProxyListener>), AttemptError> {
+fn sentinel_listeners(
+    plan: &Plan,
+) -> Result<(Vec<ServerPorts>, Vec<ProxyListener>), LiveAttemptError> {
     let count = plan.sentinel.as_ref().map_or(0, |sentinel| sentinel.count);
     let (mut ports, mut listeners) = (Vec::new(), Vec::new());
     for place in 0..count {
@@ -315,7 +318,7 @@ fn has_self_replication(plan: &Plan) -> bool {
 }
 
 /// Runs until the faults have healed and the load has drained, or a server dies.
-async fn phases(context: &Rc<LiveContext>, timeline: &LiveTimeline, clients: &Rc<LiveClients>) {
+async fn phases(context: &Rc<LiveRunState>, timeline: &LiveTimeline, clients: &Rc<LiveClients>) {
     let limits = context.plan.limits;
     let until = |at: Time| tokio::time::sleep_until(context.instant(at).into());
     let drain = async {
@@ -356,18 +359,18 @@ async fn phases(context: &Rc<LiveContext>, timeline: &LiveTimeline, clients: &Rc
 }
 
 async fn finish(
-    context: &Rc<LiveContext>,
+    context: &Rc<LiveRunState>,
     clients: &Rc<LiveClients>,
     late: Duration,
-) -> Result<LiveRun, AttemptError> {
+) -> Result<LiveRun, LiveAttemptError> {
     if let Some(why) = context.failure.take() {
         let tails = context.log_tails();
-        return Err(AttemptError::Underway(format!("{why}; {tails}")));
+        return Err(LiveAttemptError::Underway(format!("{why}; {tails}")));
     }
     let until = context.now();
     // Take the observations first, because reading the keys is not part of the run.
     let mut seen = context.observed.borrow().clone();
-    let event = LineEvent::End {
+    let event = RecordedEvent::End {
         loop_maxlag_ms: late.as_secs_f64() * 1e3,
     };
     context.record_line("lab", event);

@@ -28,7 +28,7 @@ impl fmt::Display for LiveError {
 impl std::error::Error for LiveError {}
 
 /// The reason that an attempt at a live run ended early.
-pub(crate) enum AttemptError {
+pub(crate) enum LiveAttemptError {
     /// Another process listens on a server's port.
     PortTaken(String),
     /// The servers did not respond or sync in time, as happens once in a few hundred runs on a busy
@@ -39,8 +39,8 @@ pub(crate) enum AttemptError {
     Other(String),
 }
 
-impl From<LiveError> for AttemptError {
-    fn from(error: LiveError) -> AttemptError {
-        AttemptError::Other(error.message)
+impl From<LiveError> for LiveAttemptError {
+    fn from(error: LiveError) -> LiveAttemptError {
+        LiveAttemptError::Other(error.message)
     }
 }

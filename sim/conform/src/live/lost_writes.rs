@@ -12,7 +12,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{Command, CommandKind, Dataset, NodeId, ReplOp, Role, WriteId};
 
-use super::context::LiveContext;
+use super::context::LiveRunState;
 use crate::answer::{Resp, write_of};
 
 /// Timeout for reading all keys of one server.
@@ -106,7 +106,7 @@ impl WriteLog {
     }
 
     /// Reads every key that clients have set, and returns each node's final state.
-    pub async fn read(&self, context: &LiveContext) -> Vec<FinalNodeData> {
+    pub async fn read(&self, context: &LiveRunState) -> Vec<FinalNodeData> {
         let keys: BTreeSet<u32> = if operator_removes(&context.plan) {
             BTreeSet::new()
         } else {
@@ -130,7 +130,7 @@ impl WriteLog {
 }
 
 async fn values(
-    context: &LiveContext,
+    context: &LiveRunState,
     node: NodeId,
     keys: &BTreeSet<u32>,
 ) -> std::io::Result<KeyValues> {

@@ -18,7 +18,7 @@ use super::context::{OperatorBatch, node_letter};
 use super::net::admin_connection::DirectConnection;
 use super::timeline::LiveTimeline;
 use crate::answer::{Resp, answer};
-use crate::recording::LineEvent;
+use crate::recording::RecordedEvent;
 
 /// The interval between attempts to connect to a server that has just started.
 const RECONNECT_DELAY: Duration = Duration::from_millis(5);
@@ -143,7 +143,7 @@ impl LiveOperator {
                 words.push(bus.proxy.to_string());
             }
             let (node, cmd) = (node_letter(self.node), words.join(" "));
-            context.record_line("admin", LineEvent::Tx { node, cmd });
+            context.record_line("admin", RecordedEvent::Tx { node, cmd });
             pipeline.push(words);
         }
         let sent = match &self.conn {
@@ -187,7 +187,7 @@ impl LiveOperator {
             }
             match DirectConnection::open(node.ports.own).await {
                 Ok(conn) => {
-                    let event = LineEvent::Connect {
+                    let event = RecordedEvent::Connect {
                         node: node_letter(self.node),
                         port: node.ports.own,
                         lport: conn.local_port(),
@@ -210,7 +210,7 @@ impl LiveOperator {
 
     fn closed(&mut self) {
         let node = node_letter(self.node);
-        let event = LineEvent::ClosedByServer { node };
+        let event = RecordedEvent::ClosedByServer { node };
         self.timeline.context.record_line("admin", event);
         self.forget();
     }
@@ -257,7 +257,7 @@ impl LiveOperator {
     fn record_reply(&self, kind: CommandKind, reply: &Resp) {
         let (context, node) = (&self.timeline.context, self.node);
         let at = context.now();
-        let event = LineEvent::Rx {
+        let event = RecordedEvent::Rx {
             node: node_letter(node),
             reply: reply.json(),
         };

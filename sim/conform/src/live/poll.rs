@@ -12,10 +12,10 @@ use rebound_sim::valkey::{
 use serde_json::{Map, Value};
 
 use super::cluster_poll;
-use super::context::{LiveContext, node_letter};
+use super::context::{LiveRunState, node_letter};
 use super::net::admin_connection::DirectConnection;
 use super::timeline::LiveTimeline;
-use crate::recording::LineEvent;
+use crate::recording::RecordedEvent;
 
 const PERIOD: Duration = Duration::from_millis(5);
 /// A slower reply is recorded as a failed poll.
@@ -64,7 +64,7 @@ pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
             Err(error) => {
                 conn = None;
                 let err = error.to_string();
-                context.record_line(node_letter(node), LineEvent::InfoErr { err });
+                context.record_line(node_letter(node), RecordedEvent::InfoErr { err });
                 tokio::time::sleep(PERIOD).await;
                 continue;
             }
@@ -98,7 +98,7 @@ pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
 }
 
 /// Records the new lines of a node's log, each at the time at which the server wrote it.
-fn record_log(context: &LiveContext, node: NodeId) {
+fn record_log(context: &LiveRunState, node: NodeId) {
     let lines = context.node(node).server.borrow_mut().new_log_lines();
     for (ago, text) in lines {
         if context.plan.cluster.is_some()
@@ -108,14 +108,14 @@ fn record_log(context: &LiveContext, node: NodeId) {
             let at = Time(context.now().0.saturating_sub(ago));
             context.record(at, Event::Node(node, ServerEvent::Cluster(what)));
         }
-        context.record_line_ago(ago, node_letter(node), LineEvent::Log { line: text });
+        context.record_line_ago(ago, node_letter(node), RecordedEvent::Log { line: text });
     }
 }
 
 /// Sends `INFO replication` and waits without limit, because a stopped server replies when it
 /// resumes.
 async fn ask(
-    context: &LiveContext,
+    context: &LiveRunState,
     node: NodeId,
     conn: &mut DirectConnection,
 ) -> std::io::Result<Option<String>> {
@@ -125,13 +125,13 @@ async fn ask(
             return reply;
         }
         let err = "no answer".to_owned();
-        context.record_line(node_letter(node), LineEvent::InfoErr { err });
+        context.record_line(node_letter(node), RecordedEvent::InfoErr { err });
     }
 }
 
 /// Records the fields that have changed.
 fn record_fields(
-    context: &LiveContext,
+    context: &LiveRunState,
     node: NodeId,
     known: &mut Map<String, Value>,
     now: &InfoFields<'_>,
@@ -152,12 +152,12 @@ fn record_fields(
         }
     }
     if !changed.is_empty() {
-        context.record_line(node_letter(node), LineEvent::Info { d: changed });
+        context.record_line(node_letter(node), RecordedEvent::Info { d: changed });
     }
 }
 
 /// Returns the shard that a node has joined since the last poll, if any.
-fn joined_shard(context: &LiveContext, node: NodeId, fields: &InfoFields<'_>) -> Option<NodeId> {
+fn joined_shard(context: &LiveRunState, node: NodeId, fields: &InfoFields<'_>) -> Option<NodeId> {
     let port: u16 = fields.get("master_port")?.parse().ok()?;
     let primary = context.nodes.iter().find(|node| node.ports.proxy == port)?;
     let shard = primary.shard.get();
@@ -167,7 +167,7 @@ fn joined_shard(context: &LiveContext, node: NodeId, fields: &InfoFields<'_>) ->
 /// Traces a state change that happened `between` two times. A demotion gets the earlier time and
 /// everything else the later one, so that the trace never shows two primaries that did not coexist.
 fn trace_change(
-    context: &LiveContext,
+    context: &LiveRunState,
     node: NodeId,
     between: (Time, Time),
     before: Option<ReplicationStatus>,

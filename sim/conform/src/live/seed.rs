@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{
-    Action, Faults, LiveObstacle, Plan, StepTiming, TimelineItem, live_obstacles,
+    Action, Faults, LiveRunObstacle, Plan, StepTiming, TimelineItem, live_obstacles,
 };
 use rebound_sim::world::random_faults;
 
@@ -14,7 +14,7 @@ const SNAPSHOT: Duration = Duration::micros(500);
 
 /// Returns a plan whose timeline holds the faults that `seed` chooses, with realistic snapshot
 /// times. Also returns the faults that were skipped because they cannot run live.
-pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveObstacle>) {
+pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveRunObstacle>) {
     let mut fixed = Plan::clone(plan);
     let cannot = live_obstacles(plan);
     let mut left_out = Vec::new();
@@ -25,7 +25,7 @@ pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveObstacl
         }
         let name = format!("faults.may[{place}]");
         if let Some(step) = cannot.iter().find(|step| step.place == name) {
-            left_out.push(LiveObstacle {
+            left_out.push(LiveRunObstacle {
                 place: format!(
                     "{name}, at {} for {}",
                     Duration(drawn.begins.0),

@@ -13,8 +13,8 @@ use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::NodeId;
 
-use super::context::{LiveContext, LiveSentinel, node_letter, sentinel_name};
-use super::error::{AttemptError, LiveError};
+use super::context::{LiveRunState, LiveSentinel, node_letter, sentinel_name};
+use super::error::{LiveAttemptError, LiveError};
 use super::net::admin_connection::DirectConnection;
 use super::net::listener::ProxyListener;
 use super::process::binary::ServerBinary;
@@ -24,7 +24,7 @@ use super::proxy::tcp::{self, ProxyRoute};
 use super::timeline::LiveTimeline;
 use crate::answer::{Resp, field};
 use crate::observe::sentinels::InstanceNames;
-use crate::recording::LineEvent;
+use crate::recording::RecordedEvent;
 
 /// The interval of log reads and of readiness polls.
 const PERIOD: Duration = Duration::from_millis(5);
@@ -87,7 +87,7 @@ fn configuration(
 }
 
 /// Accepts connections from the other Sentinels until the run ends.
-async fn serve(context: Rc<LiveContext>, id: SentinelId, listener: ProxyListener) {
+async fn serve(context: Rc<LiveRunState>, id: SentinelId, listener: ProxyListener) {
     let sentinel = context.sentinel(id);
     let link_from = |peer| {
         let from = context.connecting_sentinel(peer)?;
@@ -106,7 +106,7 @@ pub(super) async fn start_all(
     timeline: &Rc<LiveTimeline>,
     listeners: Vec<ProxyListener>,
     patience: Duration,
-) -> Result<(), AttemptError> {
+) -> Result<(), LiveAttemptError> {
     let context = &timeline.context;
     let ids = || (0..context.sentinels.len() as u8).map(SentinelId);
     for (id, listener) in ids().zip(listeners) {
@@ -126,7 +126,7 @@ pub(super) async fn start_all(
                     sentinel_name(id),
                     patience.as_secs()
                 );
-                return Err(AttemptError::Unready(why));
+                return Err(LiveAttemptError::Unready(why));
             }
             tokio::time::sleep(PERIOD).await;
         }
@@ -135,7 +135,7 @@ pub(super) async fn start_all(
 }
 
 /// Returns whether a Sentinel considers the primary healthy and has discovered every instance.
-async fn is_ready(context: &LiveContext, sentinel: &LiveSentinel) -> bool {
+async fn is_ready(context: &LiveRunState, sentinel: &LiveSentinel) -> bool {
     let Ok(mut line) = DirectConnection::open(sentinel.ports.own).await else {
         return false;
     };
@@ -182,7 +182,7 @@ async fn follow_log(timeline: Rc<LiveTimeline>, id: SentinelId) {
         let lines = context.sentinel(id).server.borrow_mut().new_log_lines();
         for (ago, line) in lines {
             trace_event(&timeline, id, &names, ago, &line);
-            context.record_line_ago(ago, sentinel_name(id), LineEvent::Log { line });
+            context.record_line_ago(ago, sentinel_name(id), RecordedEvent::Log { line });
         }
         tokio::time::sleep(PERIOD).await;
     }

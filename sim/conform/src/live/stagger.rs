@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use rebound_engine::Chooser;
+use rebound_engine::RandomChooser;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
@@ -16,17 +16,17 @@ const CRON_CYCLE_MS: u64 = 1_000;
 const TIMEOUT_DIVISOR: u64 = 10;
 
 /// The random delays at the start of a live run.
-pub(crate) struct Stagger {
+pub(crate) struct StartupDelays {
     /// Each node's start delay, in ascending order.
     pub starts: Vec<(Duration, NodeId)>,
     /// The wait between the initial sync and the start of the timeline.
     pub rest: Duration,
 }
 
-impl Stagger {
+impl StartupDelays {
     /// Chooses the delays deterministically from the scenario, the version and `number`.
-    pub fn of(plan: &Plan, version: &str, number: u64) -> Stagger {
-        let mut chooser = Chooser::default();
+    pub fn of(plan: &Plan, version: &str, number: u64) -> StartupDelays {
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream(format!("{:x}/{version}", plan.hash));
         chooser.reset(number);
         let mut drawn = |below| Duration::from_millis(chooser.below(stream, "wait", below));
@@ -36,7 +36,7 @@ impl Stagger {
         starts.sort_unstable_by_key(|(after, node)| (*after, node.0));
         let timeouts = plan.nodes.iter().map(|node| node.config.repl_timeout);
         let shortest = timeouts.min().unwrap_or_default().as_nanos() / 1_000_000;
-        Stagger {
+        StartupDelays {
             starts,
             rest: drawn(CRON_CYCLE_MS.min(shortest / TIMEOUT_DIVISOR).max(1)),
         }
@@ -52,7 +52,7 @@ mod tests {
         let text = r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
         let plan = rebound_sim::scenario::parse(text, "two.json").expect("a scenario");
         let between = |number| {
-            let starts = Stagger::of(&plan, "9.1.2", number).starts;
+            let starts = StartupDelays::of(&plan, "9.1.2", number).starts;
             assert!(starts[0].0 <= starts[1].0 && starts.len() == 2);
             starts[1].0 - starts[0].0
         };
@@ -67,7 +67,7 @@ mod tests {
         let text = r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
             "config": {"repl-timeout": "2s"}}"#;
         let plan = rebound_sim::scenario::parse(text, "two.json").expect("a scenario");
-        let rests = (0..20).map(|number| Stagger::of(&plan, "9.1.2", number).rest);
+        let rests = (0..20).map(|number| StartupDelays::of(&plan, "9.1.2", number).rest);
         assert!(rests.max() < Some(Duration::from_millis(200)));
     }
 }

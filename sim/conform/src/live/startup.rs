@@ -8,19 +8,19 @@ use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{NodeId, Persistence};
 
 use super::cluster_poll;
-use super::context::{LiveContext, node_letter};
-use super::error::AttemptError;
+use super::context::{LiveRunState, node_letter};
+use super::error::LiveAttemptError;
 use super::net::admin_connection::DirectConnection;
 use super::process::cluster_config;
 use crate::answer::Resp;
-use crate::recording::{ClusterNodesEntry, LineEvent};
+use crate::recording::{ClusterNodesEntry, RecordedEvent};
 
 /// Waits until all servers respond and all replicas are in sync, then for `rest`.
 pub(super) async fn wait_until_synced(
-    context: &Rc<LiveContext>,
+    context: &Rc<LiveRunState>,
     patience: Duration,
     rest: Duration,
-) -> Result<(), AttemptError> {
+) -> Result<(), LiveAttemptError> {
     let limit = Instant::now() + patience;
     let mut lines: Vec<Option<DirectConnection>> = context.ids().map(|_| None).collect();
     let mut wanted = vec![None; lines.len()];
@@ -36,9 +36,9 @@ pub(super) async fn wait_until_synced(
                     let why = format!("server {} exited during startup; {words}", server.name);
                     let taken = words.contains("Address already in use");
                     return Err(if taken {
-                        AttemptError::PortTaken(why)
+                        LiveAttemptError::PortTaken(why)
                     } else {
-                        AttemptError::Other(why)
+                        LiveAttemptError::Other(why)
                     });
                 }
             }
@@ -70,12 +70,12 @@ pub(super) async fn wait_until_synced(
     }
     let tails = context.log_tails();
     let why = format!("{unready} within {} s; {tails}", patience.as_secs());
-    Err(AttemptError::Unready(why))
+    Err(LiveAttemptError::Unready(why))
 }
 
 /// Returns whether a node's replication is in sync, or `None` if the node does not respond.
 async fn ready(
-    context: &LiveContext,
+    context: &LiveRunState,
     node: NodeId,
     conn: &mut Option<DirectConnection>,
     wanted: &mut Option<u64>,
@@ -116,7 +116,7 @@ async fn ready(
 /// Returns whether a node considers the cluster healthy, is connected to every node that it should
 /// know, and sees each in its planned role. Returns `None` if it does not respond.
 async fn sees_cluster(
-    context: &LiveContext,
+    context: &LiveRunState,
     node: NodeId,
     conn: &mut DirectConnection,
 ) -> Option<bool> {
@@ -172,10 +172,10 @@ fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option
 /// Applies the settings that had to wait for the initial sync: the scenario's
 /// `repl-diskless-sync-delay` and node timeout, and the snapshot that a restart will load.
 async fn apply_settings(
-    context: &Rc<LiveContext>,
+    context: &Rc<LiveRunState>,
     lines: Vec<Option<DirectConnection>>,
     limit: Instant,
-) -> Result<(), AttemptError> {
+) -> Result<(), LiveAttemptError> {
     for (node, conn) in context.plan.nodes.iter().zip(lines) {
         let Some(mut conn) = conn else {
             continue;
@@ -194,7 +194,7 @@ async fn apply_settings(
                     "server {} answers {text} with {found}, expected OK",
                     node.name
                 );
-                return Err(AttemptError::Other(why));
+                return Err(LiveAttemptError::Other(why));
             }
         }
     }
@@ -219,7 +219,7 @@ async fn expect_ok(conn: &mut DirectConnection, text: &str, limit: Instant) -> R
 }
 
 /// Records the cluster's topology, if the plan has a cluster.
-pub(crate) fn record_topology(context: &LiveContext) {
+pub(crate) fn record_topology(context: &LiveRunState) {
     let plan = &context.plan;
     let Some(cluster) = &plan.cluster else { return };
     let longest = plan
@@ -227,14 +227,14 @@ pub(crate) fn record_topology(context: &LiveContext) {
         .iter()
         .map(|node| millis(node.config.cluster_node_timeout));
     let node_timeout = longest.max().unwrap_or(0) as u32;
-    context.record_line("lab", LineEvent::Config { node_timeout });
+    context.record_line("lab", RecordedEvent::Config { node_timeout });
     for node in context.ids() {
         // Discard the log so far: startup is not part of the run.
         context.node(node).server.borrow_mut().new_log_lines();
         let root = plan.root_of(node);
         let slots = &cluster.slots[usize::from(node.0)];
         let slots = slots.iter().flat_map(|(first, last)| [first.0, last.0]);
-        let event = LineEvent::Node {
+        let event = RecordedEvent::Node {
             node: node_letter(node),
             id: cluster_id(node),
             primary: (root != node).then(|| node_letter(root)),

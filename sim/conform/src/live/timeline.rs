@@ -14,26 +14,27 @@ use rebound_sim::valkey::{FailoverState, NodeId, ReplicationStatus, Role};
 use tokio::sync::oneshot;
 
 use super::context::{
-    LatestState, LiveContext, LiveNode, OperatorBatch, bus_proxy_name, node_letter, sentinel_name,
+    LatestNodeRole, LiveNode, LiveRunState, OperatorBatch, bus_proxy_name, node_letter,
+    sentinel_name,
 };
 use super::net::admin_connection::DirectConnection;
 use super::net::faults::duration;
 use crate::answer::Resp;
-use crate::recording::{LineEvent, ProxyDirection};
+use crate::recording::{ProxyDirection, RecordedEvent};
 
 /// Resolves when an operator's commands have their replies, or can no longer get them.
 pub type ReplySignal = oneshot::Receiver<()>;
 
 /// The executor of a live run's timeline.
 pub struct LiveTimeline {
-    pub context: Rc<LiveContext>,
+    pub context: Rc<LiveRunState>,
     /// The stopped nodes, with one entry for each active pause.
     stopped: RefCell<Vec<NodeId>>,
     me: Weak<LiveTimeline>,
 }
 
 impl LiveTimeline {
-    pub fn new(context: Rc<LiveContext>) -> Rc<LiveTimeline> {
+    pub fn new(context: Rc<LiveRunState>) -> Rc<LiveTimeline> {
         Rc::new_cyclic(|me| LiveTimeline {
             context,
             stopped: RefCell::default(),
@@ -184,7 +185,7 @@ impl LiveTimeline {
         context.paths.notify_change();
         let own = context.node(node);
         own.belief.set(ReplicationStatus::default());
-        own.known.set(LatestState::nothing(now));
+        own.known.set(LatestNodeRole::nothing(now));
         own.handing_over.set(false);
         own.shutting_down.set(false);
         let host = context.host(node);
@@ -274,7 +275,7 @@ impl LiveTimeline {
 
 /// Returns the recording line for a fault on the connections of `from`, or on all connections.
 /// Packet loss has no line.
-fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<LineEvent> {
+fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<RecordedEvent> {
     match fault {
         PathFault::Cut(only) | PathFault::Clog(only) => {
             let dirs = match only {
@@ -283,9 +284,9 @@ fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<Li
                 Some(Direction::Backward) => vec![ProxyDirection::S2c],
             };
             Some(if begins {
-                LineEvent::PxHold { dirs, from }
+                RecordedEvent::PxHold { dirs, from }
             } else {
-                LineEvent::PxRelease { dirs, from }
+                RecordedEvent::PxRelease { dirs, from }
             })
         }
         PathFault::Spike(extra) => {
@@ -294,7 +295,7 @@ fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<Li
             } else {
                 0.0
             };
-            Some(LineEvent::PxDelay { ms, from })
+            Some(RecordedEvent::PxDelay { ms, from })
         }
         PathFault::Loss(_) => None,
     }
@@ -351,13 +352,13 @@ fn act_on_sentinel(timeline: &LiveTimeline, which: SentinelTarget, action: &Sent
     }
 }
 
-fn restart_sentinel(context: &LiveContext, id: SentinelId) {
+fn restart_sentinel(context: &LiveRunState, id: SentinelId) {
     context.restart(sentinel_name(id), &context.sentinel(id).server);
 }
 
 /// Sends operator commands to a Sentinel. An error reply is no failure, because the scenario may
 /// expect it.
-async fn command_sentinel(context: &LiveContext, id: SentinelId, commands: &[SentinelCommand]) {
+async fn command_sentinel(context: &LiveRunState, id: SentinelId, commands: &[SentinelCommand]) {
     let Ok(mut line) = DirectConnection::open(context.sentinel(id).ports.own).await else {
         return;
     };
@@ -372,7 +373,7 @@ async fn command_sentinel(context: &LiveContext, id: SentinelId, commands: &[Sen
             SentinelCommand::Reset => "SENTINEL RESET *".to_owned(),
         };
         let node = sentinel_name(id);
-        let asked = LineEvent::Tx {
+        let asked = RecordedEvent::Tx {
             node: node.clone(),
             cmd: cmd.clone(),
         };
@@ -396,12 +397,12 @@ async fn command_sentinel(context: &LiveContext, id: SentinelId, commands: &[Sen
             handing_over(false);
         }
         let reply = reply.json();
-        context.record_line("admin", LineEvent::Rx { node, reply });
+        context.record_line("admin", RecordedEvent::Rx { node, reply });
     }
 }
 
 /// Resumes every stopped Sentinel.
-fn resume_sentinels(context: &LiveContext) {
+fn resume_sentinels(context: &LiveRunState) {
     for sentinel in &context.sentinels {
         sentinel.stopped.set(0);
         sentinel.server.borrow_mut().stop(false);

@@ -6,13 +6,13 @@ use std::time::Duration;
 use rebound_sim::client::Workload;
 use rebound_sim::valkey::NodeId;
 
-use super::context::LiveContext;
+use super::context::LiveRunState;
 
 /// Timeout for each server, because a stopped one does not reply.
 const TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Unblocks every `BLPOP`, if the workload has any without a timeout.
-pub(crate) async fn unblock_pops(context: &LiveContext) {
+pub(crate) async fn unblock_pops(context: &LiveRunState) {
     let endless = |workload: &Workload| workload.mix.blpop > 0 && workload.blpop_timeout.0 == 0;
     let mut groups = context.plan.groups.iter();
     if !groups.any(|group| endless(&group.workload)) {
@@ -26,7 +26,7 @@ pub(crate) async fn unblock_pops(context: &LiveContext) {
     }
 }
 
-async fn unblock(context: &LiveContext, node: NodeId) -> std::io::Result<()> {
+async fn unblock(context: &LiveRunState, node: NodeId) -> std::io::Result<()> {
     let mut conn = context.connect(node).await?;
     let clients = conn.request_text("CLIENT LIST").await?;
     for id in popping(&clients.unwrap_or_default()) {

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::drive::LiveRun;
 use super::error::LiveError;
-use crate::agreement::{Observation, difference, observation};
+use crate::agreement::{ComparedAspect, difference, observation};
 use crate::observe::findings::{LiveFindings, check_live_support};
 use crate::recording::ms;
 
@@ -85,7 +85,7 @@ fn verdict(check: CheckId, live: &LiveFindings) -> (LiveVerdict, String) {
 }
 
 /// Checks that the model has an equivalent for every reply of the real servers.
-pub fn check_replies(run: &LiveRun) -> Vec<Observation> {
+pub fn check_replies(run: &LiveRun) -> Vec<ComparedAspect> {
     let unknown = run.unknown.iter();
     let unknown = unknown.map(|(at, what)| difference(ms(*at), what, "has no such reply"));
     vec![observation("replies known to the model", 1, unknown)]
@@ -93,7 +93,7 @@ pub fn check_replies(run: &LiveRun) -> Vec<Observation> {
 
 /// Returns the difference for a run that a server's exit or hang has ended. The model's servers do
 /// neither.
-pub fn aborted_run(error: &LiveError) -> Observation {
+pub fn aborted_run(error: &LiveError) -> ComparedAspect {
     let differences = [difference(0.0, error.to_string(), "they do")];
     observation("whether the servers run to the end", 1, differences)
 }

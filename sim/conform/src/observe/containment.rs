@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::statistics::Millis;
-use crate::agreement::{Difference, Observation, difference};
+use crate::agreement::{ComparedAspect, ModelDifference, difference};
 use crate::recording::error::RecordingError;
 
 /// The initial number of model runs.
@@ -17,14 +17,14 @@ const INITIAL_RUNS: u64 = 20;
 pub(super) fn compare_with_more_runs<H>(
     max_runs: u64,
     run: impl Fn(Range<u64>) -> Result<Vec<H>, RecordingError>,
-    compare: impl Fn(&[H]) -> Vec<Observation>,
-) -> Result<Vec<Observation>, RecordingError> {
+    compare: impl Fn(&[H]) -> Vec<ComparedAspect>,
+) -> Result<Vec<ComparedAspect>, RecordingError> {
     let mut model = Vec::new();
     loop {
         let known = model.len() as u64;
         model.extend(run(known..INITIAL_RUNS.max(2 * known))?);
         let observed = compare(&model);
-        if model.len() as u64 >= max_runs || !observed.iter().any(Observation::differs) {
+        if model.len() as u64 >= max_runs || !observed.iter().any(ComparedAspect::differs) {
             return Ok(observed);
         }
     }
@@ -39,7 +39,7 @@ pub(super) fn event_differences(
     model: impl Iterator<Item = (String, Millis)>,
     runs: usize,
     is_due: impl Fn(Millis) -> bool,
-) -> Vec<Difference> {
+) -> Vec<ModelDifference> {
     let mut in_model: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
     for (key, at) in model {
         let (times, latest) = in_model.entry(key).or_default();
@@ -60,7 +60,7 @@ pub(super) fn event_differences(
 }
 
 /// The time that a real run took to reach a milestone.
-pub(super) struct StepDuration {
+pub(super) struct MilestoneDuration {
     pub what: String,
     pub at: Millis,
     pub took: Millis,
@@ -68,19 +68,19 @@ pub(super) struct StepDuration {
     pub slack: Millis,
 }
 
-impl StepDuration {
+impl MilestoneDuration {
     /// Returns a difference if the step lies outside the model's range, given the lag `late`.
     pub(super) fn outside(
         &self,
         (least, most): (Millis, Millis),
         late: Millis,
-    ) -> Option<Difference> {
+    ) -> Option<ModelDifference> {
         let slack = self.slack + late;
         let is_outside = self.took < least - slack || self.took > most + slack;
         is_outside.then(|| self.differs_from(&format!("after {least:.0} to {most:.0} ms")))
     }
 
-    pub(super) fn differs_from(&self, model: &str) -> Difference {
+    pub(super) fn differs_from(&self, model: &str) -> ModelDifference {
         let real = format!("{} after {:.0} ms", self.what, self.took);
         difference(self.at, real, model)
     }

@@ -4,10 +4,10 @@
 use std::iter::successors;
 use std::sync::Arc;
 
-use rebound_engine::{ChoiceValue, Chooser, Distribution, Duration, TieBreak, Time};
+use rebound_engine::{ChoiceValue, Distribution, Duration, RandomChooser, TieBreak, Time};
 use rebound_net::TcpTimers;
 use rebound_sim::scenario::{
-    Action, LIVE_FALLBACK, PathPlan, Plan, Selector, SentinelAction, StepTiming, Trigger,
+    Action, HostSelector, LIVE_FALLBACK, PathPlan, Plan, SentinelAction, StepTiming, Trigger,
 };
 use rebound_sim::valkey::NodeId;
 
@@ -116,7 +116,7 @@ const SENTINEL_START_JITTER: Duration = Duration::millis(150);
 const NODES_CONF_WRITE: Duration = Duration::millis(40);
 
 /// Adds a random delay of up to `by` to each message between the selected hosts.
-fn add_jitter(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
+fn add_jitter(plan: &mut Plan, (from, to): (HostSelector, HostSelector), by: Duration) {
     let network = &mut plan.network;
     let mut slower = |profile: usize| {
         let mut other = network.profiles[profile].clone();
@@ -133,16 +133,18 @@ fn add_jitter(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
         network.profiles.push(other);
         network.profiles.len() - 1
     };
-    let part_of = |end: Selector, whole: Selector| match whole {
-        Selector::Bus => matches!(end, Selector::Bus | Selector::BusOf(_)),
-        Selector::Sentinels => matches!(end, Selector::Sentinels | Selector::Sentinel(_)),
-        Selector::Nodes => matches!(end, Selector::Nodes | Selector::Node(_)),
-        Selector::All
-        | Selector::Node(_)
-        | Selector::BusOf(_)
-        | Selector::Clients
-        | Selector::Group(_)
-        | Selector::Sentinel(_) => end == whole,
+    let part_of = |end: HostSelector, whole: HostSelector| match whole {
+        HostSelector::Bus => matches!(end, HostSelector::Bus | HostSelector::BusOf(_)),
+        HostSelector::Sentinels => {
+            matches!(end, HostSelector::Sentinels | HostSelector::Sentinel(_))
+        }
+        HostSelector::Nodes => matches!(end, HostSelector::Nodes | HostSelector::Node(_)),
+        HostSelector::All
+        | HostSelector::Node(_)
+        | HostSelector::BusOf(_)
+        | HostSelector::Clients
+        | HostSelector::Group(_)
+        | HostSelector::Sentinel(_) => end == whole,
     };
     let is_meant = |path: &PathPlan| part_of(path.from, from) && part_of(path.to, to);
     for path in network.paths.iter_mut().filter(|path| is_meant(path)) {
@@ -168,7 +170,7 @@ fn add_jitter(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
 /// later, and processes start more slowly. The whole plan is also delayed by the returned duration,
 /// during which the links are idle.
 pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
-    let mut chooser = Chooser::default();
+    let mut chooser = RandomChooser::default();
     let stream = chooser.stream("unpunctual");
     chooser.reset(seed);
     let mut below = |limit: Duration| Duration(chooser.below(stream, "shift", limit.0));
@@ -205,11 +207,15 @@ pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
         node.config.boot += below(START_JITTER);
     }
     if seed % 2 == 1 && other.cluster.is_some() {
-        add_jitter(&mut other, (Selector::Bus, Selector::Bus), NODES_CONF_WRITE);
+        add_jitter(
+            &mut other,
+            (HostSelector::Bus, HostSelector::Bus),
+            NODES_CONF_WRITE,
+        );
     }
     if seed % 2 == 1 && other.sentinel.is_some() {
         // A Sentinel's two connections to a crashed node close at different times.
-        let watching = (Selector::Sentinels, Selector::Nodes);
+        let watching = (HostSelector::Sentinels, HostSelector::Nodes);
         add_jitter(&mut other, watching, STEP_JITTER);
     }
     (other, idle)
@@ -235,7 +241,7 @@ mod tests {
     use rebound_sim::valkey::Behaviour;
 
     use super::*;
-    use crate::Envelope;
+    use crate::ModelRunEnvelope;
 
     /// Over a slow path, connecting takes longer than the operator waits before `REPLICAOF NO ONE`.
     #[test]
@@ -246,7 +252,7 @@ mod tests {
             "timeline": [{"at": "1ms", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "slow.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
-        let envelope = Envelope::new(Arc::new(plan), behaviour, 20);
+        let envelope = ModelRunEnvelope::new(Arc::new(plan), behaviour, 20);
         for seen in envelope.observed_runs() {
             let states = |node: usize| seen.states[node].iter().map(|(_, state)| state.as_str());
             assert_eq!(
@@ -315,7 +321,7 @@ mod tests {
             "timeline": [{"at": "500ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "tie.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
-        let envelope = Envelope::new(Arc::new(plan), behaviour, 40);
+        let envelope = ModelRunEnvelope::new(Arc::new(plan), behaviour, 40);
         let promoted = envelope.observed_runs().map(|seen| {
             let is_primary = |node: &usize| {
                 let last = seen.states[*node].last();

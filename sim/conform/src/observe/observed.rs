@@ -16,7 +16,7 @@ use rebound_view::{CommandView as OpenCommand, NodeView, RoleStatus, RunState};
 
 /// The occurrences of one command outcome.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Often {
+pub struct OutcomeOccurrences {
     /// The number of commands.
     pub count: u32,
     /// The time of the first.
@@ -65,7 +65,7 @@ pub struct ObservedRun {
     /// The handshakes, by connecting node, accepting node and connection number.
     pub exchanges: BTreeMap<(NodeId, NodeId, u64), ObservedHandshake>,
     /// The command outcomes, by client group and description.
-    pub commands: BTreeMap<(usize, String), Often>,
+    pub commands: BTreeMap<(usize, String), OutcomeOccurrences>,
     run: RunState,
     /// Connections that were opened during the warm-up.
     early: BTreeSet<(NodeId, NodeId, u64)>,
@@ -166,11 +166,14 @@ impl ObservedRun {
             [..] => " after 3 redirects or more".to_owned(),
         };
         let class = format!("{} {how}{way}", kind.name());
-        let outcome = self.commands.entry((group, class)).or_insert(Often {
-            count: 0,
-            first: at,
-            redirects: 0,
-        });
+        let outcome = self
+            .commands
+            .entry((group, class))
+            .or_insert(OutcomeOccurrences {
+                count: 0,
+                first: at,
+                redirects: 0,
+            });
         outcome.count += 1;
         outcome.redirects += path.len().saturating_sub(1) as u64;
     }
@@ -395,7 +398,7 @@ mod tests {
     use rebound_sim::valkey::{Behaviour, WriteId};
 
     use super::*;
-    use crate::Envelope;
+    use crate::ModelRunEnvelope;
 
     /// Without writes, the wait ends in the event loop iteration in which it starts.
     #[test]
@@ -404,7 +407,7 @@ mod tests {
             "timeline": [{"at": "1s", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "idle.json").expect("a scenario");
         let behaviour = Behaviour::named("9.1").expect("a version");
-        let envelope = Envelope::new(Arc::new(plan), behaviour, 5);
+        let envelope = ModelRunEnvelope::new(Arc::new(plan), behaviour, 5);
         for seen in envelope.observed_runs() {
             let states = seen.states[0].iter().map(|(_, state)| state.as_str());
             let passed = [

@@ -30,17 +30,17 @@ pub const DRIVEN: &str = "live";
 /// One line of a recording.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename = "Line")]
-pub struct RecordedLine {
+pub struct RecordingFileLine {
     /// Milliseconds since the start.
     pub t: f64,
     /// The source of the line.
     pub who: String,
     /// The event.
     #[serde(flatten)]
-    pub event: LineEvent,
+    pub event: RecordedEvent,
 }
 
-impl RecordedLine {
+impl RecordingFileLine {
     /// Returns every timestamp in the line, `t` first.
     #[expect(
         clippy::wildcard_enum_match_arm,
@@ -49,10 +49,10 @@ impl RecordedLine {
     pub(crate) fn timestamps(&mut self) -> Vec<&mut f64> {
         let mut instants = vec![&mut self.t];
         match &mut self.event {
-            LineEvent::Probe { t0, .. } => instants.push(t0),
-            LineEvent::Op { t0, hops, errs, .. } => {
+            RecordedEvent::Probe { t0, .. } => instants.push(t0),
+            RecordedEvent::Op { t0, hops, errs, .. } => {
                 instants.push(t0);
-                instants.extend(hops.iter_mut().map(|RecordedHop(_, at, _)| at));
+                instants.extend(hops.iter_mut().map(|RecordedRedirect(_, at, _)| at));
                 instants.extend(errs.iter_mut().map(|FailedAttempt(_, at, _)| at));
             }
             _ => {}
@@ -62,7 +62,7 @@ impl RecordedLine {
 
     /// Returns the target node if this line sends the signal `name`.
     pub(crate) fn signal_target(&self, name: &str) -> Option<&str> {
-        let LineEvent::Signal { node, sig } = &self.event else {
+        let RecordedEvent::Signal { node, sig } = &self.event else {
             return None;
         };
         (sig == name).then_some(node)
@@ -70,7 +70,7 @@ impl RecordedLine {
 
     /// Returns the latency of an `op` or `probe` line, and zero for any other.
     pub(crate) fn latency(&self) -> f64 {
-        if let LineEvent::Op { lat, .. } | LineEvent::Probe { lat, .. } = self.event {
+        if let RecordedEvent::Op { lat, .. } | RecordedEvent::Probe { lat, .. } = self.event {
             lat
         } else {
             0.0
@@ -91,7 +91,7 @@ pub enum ProxyDirection {
 /// A redirect that a command received: the node, the time and the reply.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename = "Hop")]
-pub struct RecordedHop(pub String, pub f64, pub String);
+pub struct RecordedRedirect(pub String, pub f64, pub String);
 
 /// A failed attempt of a command: the node, the time and the error.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -113,7 +113,7 @@ fn null_as_empty<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D:
 /// that is fixed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename = "Event", tag = "ev", rename_all = "snake_case")]
-pub enum LineEvent {
+pub enum RecordedEvent {
     /// `lab`: the first line, which identifies the recording.
     Meta {
         /// Short name of the version, such as `8.1.8`.
@@ -295,7 +295,7 @@ pub enum LineEvent {
         back: u32,
         /// The first twelve redirects.
         #[serde(default)]
-        hops: Vec<RecordedHop>,
+        hops: Vec<RecordedRedirect>,
         /// A sample of the failed attempts.
         #[serde(default)]
         errs: Vec<FailedAttempt>,
@@ -310,7 +310,7 @@ pub enum LineEvent {
         phase: String,
         /// The target node.
         node: String,
-        /// As in [`LineEvent::Op`].
+        /// As in [`RecordedEvent::Op`].
         kind: String,
         /// The command.
         cmd: String,
@@ -327,7 +327,7 @@ pub enum LineEvent {
     Push {
         /// The node that sent it.
         node: String,
-        /// As in [`LineEvent::Rx`].
+        /// As in [`RecordedEvent::Rx`].
         reply: Value,
     },
     /// A client switches to another node after a failure.
@@ -498,9 +498,9 @@ pub(crate) fn client_group(who: &str) -> &str {
 }
 
 /// Returns the recording's version, script and run number.
-pub(crate) fn run_name(recording: &[RecordedLine]) -> String {
+pub(crate) fn run_name(recording: &[RecordingFileLine]) -> String {
     match recording.first().map(|line| &line.event) {
-        Some(LineEvent::Meta {
+        Some(RecordedEvent::Meta {
             label, variant, n, ..
         }) => format!("{label}, {variant} {n}"),
         Some(_) | None => "a recording".to_owned(),
@@ -508,13 +508,13 @@ pub(crate) fn run_name(recording: &[RecordedLine]) -> String {
 }
 
 /// Returns the time of the `paired` line, or zero if there is none.
-pub(crate) fn paired_time(recording: &[RecordedLine]) -> f64 {
-    let is_paired = |line: &&RecordedLine| line.event == LineEvent::Paired;
+pub(crate) fn paired_time(recording: &[RecordingFileLine]) -> f64 {
+    let is_paired = |line: &&RecordingFileLine| line.event == RecordedEvent::Paired;
     recording.iter().find(is_paired).map_or(0.0, |line| line.t)
 }
 
 /// Returns the time of the `end` line.
-pub(crate) fn end_time(recording: &[RecordedLine]) -> Option<f64> {
-    let is_end = |line: &&RecordedLine| matches!(line.event, LineEvent::End { .. });
+pub(crate) fn end_time(recording: &[RecordingFileLine]) -> Option<f64> {
+    let is_end = |line: &&RecordingFileLine| matches!(line.event, RecordedEvent::End { .. });
     recording.iter().find(is_end).map(|line| line.t)
 }

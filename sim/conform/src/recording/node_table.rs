@@ -4,7 +4,7 @@ use rebound_sim::scenario::{quoted, truncate};
 use rebound_sim::valkey::{AddressBook, NodeId};
 
 use super::error::RecordingError;
-use super::{LineEvent, RecordedLine};
+use super::{RecordedEvent, RecordingFileLine};
 
 /// A server of a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,10 +32,10 @@ impl NodeTable {
     ///
     /// # Errors
     /// Fails if there are fewer than the two that a failover needs.
-    pub fn of(recording: &[RecordedLine]) -> Result<NodeTable, RecordingError> {
+    pub fn of(recording: &[RecordingFileLine]) -> Result<NodeTable, RecordingError> {
         let mut servers: Vec<RecordedNode> = Vec::new();
         for (index, line) in recording.iter().enumerate() {
-            let LineEvent::Start {
+            let RecordedEvent::Start {
                 node,
                 port,
                 announced,
@@ -79,8 +79,8 @@ impl NodeTable {
     }
 
     /// Returns the host that an operator's command names together with a proxy's port.
-    fn announced_host(&self, line: &RecordedLine) -> Option<String> {
-        let LineEvent::Tx { cmd, .. } = &line.event else {
+    fn announced_host(&self, line: &RecordingFileLine) -> Option<String> {
+        let RecordedEvent::Tx { cmd, .. } = &line.event else {
             return None;
         };
         let words: Vec<&str> = cmd.split_ascii_whitespace().collect();
@@ -133,10 +133,10 @@ impl NodeTable {
     /// Returns the lines of the proxy in front of `of`.
     pub(crate) fn proxy_lines<'a>(
         &'a self,
-        recording: &'a [RecordedLine],
+        recording: &'a [RecordingFileLine],
         of: NodeId,
-    ) -> impl Iterator<Item = &'a RecordedLine> {
-        let is_own = move |line: &&RecordedLine| self.behind_proxy(&line.who) == Some(of);
+    ) -> impl Iterator<Item = &'a RecordingFileLine> {
+        let is_own = move |line: &&RecordingFileLine| self.behind_proxy(&line.who) == Some(of);
         recording.iter().filter(is_own)
     }
 
@@ -196,11 +196,11 @@ impl NodeTable {
 mod tests {
     use super::*;
 
-    fn start(node: &str, port: u16, announced: Option<u16>) -> RecordedLine {
-        RecordedLine {
+    fn start(node: &str, port: u16, announced: Option<u16>) -> RecordingFileLine {
+        RecordingFileLine {
             t: 0.0,
             who: "lab".to_owned(),
-            event: LineEvent::Start {
+            event: RecordedEvent::Start {
                 node: node.to_owned(),
                 port,
                 announced,

@@ -7,7 +7,7 @@ use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
 
 use super::node_table::NodeTable;
-use super::{LineEvent, ProxyDirection, RecordedLine, instant};
+use super::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
 
 /// Placeholder for a byte that the recording omits.
 const HIDDEN: char = '\u{fffd}';
@@ -49,13 +49,13 @@ impl std::fmt::Display for HandshakeLog {
 
 /// Returns the start time and handshake of each connection through a server's proxy.
 pub(crate) fn handshakes(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     servers: &NodeTable,
     to: NodeId,
 ) -> BTreeMap<u32, (Time, HandshakeLog)> {
     let mut links: BTreeMap<u32, (Time, String, String)> = BTreeMap::new();
     for line in servers.proxy_lines(recording, to) {
-        if let LineEvent::PxAccept { link, .. } = &line.event {
+        if let RecordedEvent::PxAccept { link, .. } = &line.event {
             links.insert(*link, (instant(line.t), String::new(), String::new()));
         }
     }
@@ -183,14 +183,14 @@ pub(crate) struct ProxyChunk<'a> {
 /// Returns the chunks that the proxy in front of `of` recorded.
 #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
 pub(crate) fn proxy_chunks<'a>(
-    recording: &'a [RecordedLine],
+    recording: &'a [RecordingFileLine],
     servers: &'a NodeTable,
     of: NodeId,
 ) -> impl Iterator<Item = ProxyChunk<'a>> {
     servers.proxy_lines(recording, of).filter_map(|line| {
         let (link, dir, data, bytes, incoming) = match &line.event {
-            LineEvent::Px { link, dir, data, n } => (link, dir, data, n, true),
-            LineEvent::PxFwd { link, dir, data, n } => (link, dir, data, n, false),
+            RecordedEvent::Px { link, dir, data, n } => (link, dir, data, n, true),
+            RecordedEvent::PxFwd { link, dir, data, n } => (link, dir, data, n, false),
             _ => return None,
         };
         Some(ProxyChunk {
@@ -207,13 +207,13 @@ pub(crate) fn proxy_chunks<'a>(
 /// Returns the node that opened each connection through a server's proxy. The source is the
 /// `px_accept` line, or the only other server, or else the port in the replica's handshake.
 pub(crate) fn openers(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
 ) -> BTreeMap<u32, NodeId> {
     let mut openers = BTreeMap::new();
     for line in servers.proxy_lines(recording, of) {
-        if let LineEvent::PxAccept { link, from } = &line.event
+        if let RecordedEvent::PxAccept { link, from } = &line.event
             && let Some(from) = servers.opener(from.as_deref(), of)
         {
             openers.insert(*link, from);

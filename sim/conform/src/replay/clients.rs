@@ -10,7 +10,7 @@ use super::command_parser::CommandReader;
 use super::replies;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
-use crate::recording::{LineEvent, RecordedHop, RecordedLine, instant, length};
+use crate::recording::{RecordedEvent, RecordedRedirect, RecordingFileLine, instant, length};
 
 /// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -147,7 +147,7 @@ pub struct ProbeRequest {
 
 /// A reply or Pub/Sub message received on a probe connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProbeItem {
+pub struct ProbeConnectionMessage {
     pub at: Time,
     pub text: String,
     /// False for a Pub/Sub message.
@@ -162,7 +162,7 @@ pub struct RecordedProbe {
     pub node: NodeId,
     pub opened_at: Time,
     pub requests: Vec<ProbeRequest>,
-    pub received: Vec<ProbeItem>,
+    pub received: Vec<ProbeConnectionMessage>,
     /// The time at which the server closed the connection.
     pub closed: Option<Time>,
     /// The time at which the client closed it.
@@ -190,7 +190,7 @@ impl ReplayClients {
     /// Fails if a line names a server that was not started, or an unknown kind of client.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     pub fn of(
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         servers: &NodeTable,
         reader: &mut CommandReader,
     ) -> Result<ReplayClients, RecordingError> {
@@ -198,7 +198,7 @@ impl ReplayClients {
         let mut open: BTreeMap<&str, usize> = BTreeMap::new();
         let with_tx_lines: Vec<&str> = recording
             .iter()
-            .filter(|line| matches!(line.event, LineEvent::Tx { .. }))
+            .filter(|line| matches!(line.event, RecordedEvent::Tx { .. }))
             .map(|line| line.who.as_str())
             .collect();
         for (index, line) in recording.iter().enumerate() {
@@ -207,10 +207,10 @@ impl ReplayClients {
                 continue;
             }
             match &line.event {
-                LineEvent::Op { .. } => clients
+                RecordedEvent::Op { .. } => clients
                     .ops
                     .push(read_command(line, index, servers, reader)?),
-                LineEvent::Connect { node, .. } => {
+                RecordedEvent::Connect { node, .. } => {
                     let node = servers.require(node, index)?;
                     open.insert(who, clients.probes.len());
                     clients
@@ -219,7 +219,7 @@ impl ReplayClients {
                 }
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
-                LineEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
+                RecordedEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
                     let node = servers.require(node, index)?;
                     let mut probe = RecordedProbe::new(who, node, instant(line.t));
                     read_probe(&mut probe, line, index, servers, reader)?;
@@ -242,12 +242,12 @@ impl ReplayClients {
 }
 
 fn read_command(
-    line: &RecordedLine,
+    line: &RecordingFileLine,
     index: usize,
     servers: &NodeTable,
     reader: &mut CommandReader,
 ) -> Result<RecordedCommand, RecordingError> {
-    let LineEvent::Op {
+    let RecordedEvent::Op {
         kind,
         cmd,
         t0,
@@ -263,7 +263,7 @@ fn read_command(
     else {
         unreachable!("the caller passes only `op` lines");
     };
-    let redirect = |hop: &RecordedHop| {
+    let redirect = |hop: &RecordedRedirect| {
         Ok(RedirectReply {
             at: instant(hop.1),
             by: servers.require(&hop.0, index)?,
@@ -289,12 +289,12 @@ fn read_command(
 
 fn read_probe(
     probe: &mut RecordedProbe,
-    line: &RecordedLine,
+    line: &RecordingFileLine,
     index: usize,
     servers: &NodeTable,
     reader: &mut CommandReader,
 ) -> Result<(), RecordingError> {
-    let LineEvent::Probe {
+    let RecordedEvent::Probe {
         kind,
         cmd,
         reply,
@@ -316,14 +316,14 @@ fn read_probe(
             after: probe.received.len(),
         });
         // The replies to the setup commands were not recorded, so any reply matches.
-        probe.received.push(ProbeItem {
+        probe.received.push(ProbeConnectionMessage {
             at,
             text: "anything".to_owned(),
             answers: true,
         });
     }
     probe.read_line(
-        &LineEvent::Tx {
+        &RecordedEvent::Tx {
             node: String::new(),
             cmd: cmd.clone(),
         },
@@ -332,7 +332,7 @@ fn read_probe(
         reader,
     );
     if !reply.is_null() {
-        probe.received.push(ProbeItem {
+        probe.received.push(ProbeConnectionMessage {
             at: at + length(*lat),
             text: replies::recorded(reply, cmd, servers),
             answers: true,
@@ -360,7 +360,7 @@ impl RecordedProbe {
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_line(
         &mut self,
-        event: &LineEvent,
+        event: &RecordedEvent,
         at: Time,
         servers: &NodeTable,
         reader: &mut CommandReader,
@@ -371,28 +371,31 @@ impl RecordedProbe {
             .filter(|received| received.answers)
             .count();
         match event {
-            LineEvent::Tx { cmd, .. } => self.requests.push(ProbeRequest {
+            RecordedEvent::Tx { cmd, .. } => self.requests.push(ProbeRequest {
                 at,
                 text: cmd.clone(),
                 command: reader.command(cmd),
                 after: answers,
             }),
-            LineEvent::Rx { reply, .. } => {
+            RecordedEvent::Rx { reply, .. } => {
                 let cmd = self.requests.get(answers).map_or("", |send| &send.text);
                 let text = replies::recorded(reply, cmd, servers);
                 let answers = text != replies::MESSAGE;
                 self.duplicated_messages += usize::from(!answers);
-                self.received.push(ProbeItem { at, text, answers });
+                self.received
+                    .push(ProbeConnectionMessage { at, text, answers });
             }
             // Some recordings report a message with both `rx` and `push`.
-            LineEvent::Push { .. } if self.duplicated_messages > 0 => self.duplicated_messages -= 1,
-            LineEvent::Push { reply, .. } => self.received.push(ProbeItem {
+            RecordedEvent::Push { .. } if self.duplicated_messages > 0 => {
+                self.duplicated_messages -= 1
+            }
+            RecordedEvent::Push { reply, .. } => self.received.push(ProbeConnectionMessage {
                 at,
                 text: replies::recorded(reply, "", servers),
                 answers: false,
             }),
-            LineEvent::ClosedByServer { .. } => self.closed = Some(at),
-            LineEvent::Close { .. } => self.left = Some(at),
+            RecordedEvent::ClosedByServer { .. } => self.closed = Some(at),
+            RecordedEvent::Close { .. } => self.left = Some(at),
             _ => {}
         }
     }
@@ -461,7 +464,7 @@ mod tests {
             r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}"#,
             r#"{"t":0,"who":"lab","ev":"start","node":"B","port":7002}"#,
         ];
-        let lines: Vec<RecordedLine> = start
+        let lines: Vec<RecordingFileLine> = start
             .iter()
             .chain(lines)
             .map(|line| serde_json::from_str(line).expect("a line"))

@@ -15,11 +15,11 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Role, ServerEvent};
 
 use crate::recording::node_table::NodeTable;
-use crate::recording::{LineEvent, RecordedLine, instant};
+use crate::recording::{RecordedEvent, RecordingFileLine, instant};
 
 /// The kinds of milestone in a standalone failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum FailoverMark {
+pub enum FailoverMilestoneKind {
     /// `FAILOVER` is accepted.
     Requested,
     /// The old primary demotes itself and connects to the target.
@@ -32,18 +32,24 @@ pub enum FailoverMark {
     Demoted,
 }
 
-impl fmt::Display for FailoverMark {
+impl fmt::Display for FailoverMilestoneKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            FailoverMark::Requested => "failover requested",
-            FailoverMark::InProgress => "failing over",
-            FailoverMark::Over(FailoverEnd::Success) => "failover done",
-            FailoverMark::Over(FailoverEnd::Aborted) => "failover aborted by the operator",
-            FailoverMark::Over(FailoverEnd::TimedOut) => "failover aborted, never caught up",
-            FailoverMark::Over(FailoverEnd::Rejected) => "failover aborted, target rejected PSYNC",
-            FailoverMark::Over(FailoverEnd::Underway | FailoverEnd::Forced) => "failover under way",
-            FailoverMark::Promoted => "primary now",
-            FailoverMark::Demoted => "replica now, by the operator",
+            FailoverMilestoneKind::Requested => "failover requested",
+            FailoverMilestoneKind::InProgress => "failing over",
+            FailoverMilestoneKind::Over(FailoverEnd::Success) => "failover done",
+            FailoverMilestoneKind::Over(FailoverEnd::Aborted) => "failover aborted by the operator",
+            FailoverMilestoneKind::Over(FailoverEnd::TimedOut) => {
+                "failover aborted, never caught up"
+            }
+            FailoverMilestoneKind::Over(FailoverEnd::Rejected) => {
+                "failover aborted, target rejected PSYNC"
+            }
+            FailoverMilestoneKind::Over(FailoverEnd::Underway | FailoverEnd::Forced) => {
+                "failover under way"
+            }
+            FailoverMilestoneKind::Promoted => "primary now",
+            FailoverMilestoneKind::Demoted => "replica now, by the operator",
         })
     }
 }
@@ -52,18 +58,19 @@ impl fmt::Display for FailoverMark {
 pub struct FailoverMilestone {
     pub at: Time,
     pub node: NodeId,
-    pub what: FailoverMark,
+    pub what: FailoverMilestoneKind,
 }
 
 /// The mean error of a log timestamp, which is truncated to milliseconds.
 const ROUNDING: Duration = Duration::micros(500);
 
 /// Returns the milestones in a recording's logs.
-pub fn recorded(recording: &[RecordedLine], servers: &NodeTable) -> Vec<FailoverMilestone> {
+pub fn recorded(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<FailoverMilestone> {
     let mut in_progress = vec![false; servers.nodes().count()];
     let mut found = Vec::new();
     for line in recording {
-        let (Some(node), LineEvent::Log { line: text }) = (servers.node(&line.who), &line.event)
+        let (Some(node), RecordedEvent::Log { line: text }) =
+            (servers.node(&line.who), &line.event)
         else {
             continue;
         };
@@ -72,9 +79,11 @@ pub fn recorded(recording: &[RecordedLine], servers: &NodeTable) -> Vec<Failover
             continue;
         };
         match what {
-            FailoverMark::InProgress => *progress = true,
-            FailoverMark::Over(_) => *progress = false,
-            FailoverMark::Requested | FailoverMark::Promoted | FailoverMark::Demoted => {}
+            FailoverMilestoneKind::InProgress => *progress = true,
+            FailoverMilestoneKind::Over(_) => *progress = false,
+            FailoverMilestoneKind::Requested
+            | FailoverMilestoneKind::Promoted
+            | FailoverMilestoneKind::Demoted => {}
         }
         found.push(FailoverMilestone {
             at: instant(line.t) + ROUNDING,
@@ -85,15 +94,15 @@ pub fn recorded(recording: &[RecordedLine], servers: &NodeTable) -> Vec<Failover
     found
 }
 
-fn parse_log_line(text: &str, in_progress: bool) -> Option<FailoverMark> {
+fn parse_log_line(text: &str, in_progress: bool) -> Option<FailoverMilestoneKind> {
     let begins = |with| text.starts_with(with);
     Some(if begins("FAILOVER requested") {
-        FailoverMark::Requested
+        FailoverMilestoneKind::Requested
     } else if text.ends_with(", failing over.") {
-        FailoverMark::InProgress
+        FailoverMilestoneKind::InProgress
     } else if begins("FAILOVER") && text.contains(" aborted: ") {
         let (_, why) = text.split_once(" aborted: ")?;
-        FailoverMark::Over(match why {
+        FailoverMilestoneKind::Over(match why {
             "Failover manually aborted" => FailoverEnd::Aborted,
             "Replica never caught up before timeout" => FailoverEnd::TimedOut,
             _ => FailoverEnd::Rejected,
@@ -101,11 +110,11 @@ fn parse_log_line(text: &str, in_progress: bool) -> Option<FailoverMark> {
     } else if in_progress
         && (begins("Successful partial resynchronization with") || begins("Full resync from"))
     {
-        FailoverMark::Over(FailoverEnd::Success)
+        FailoverMilestoneKind::Over(FailoverEnd::Success)
     } else if text.contains(" MODE enabled (") {
-        FailoverMark::Promoted
+        FailoverMilestoneKind::Promoted
     } else if begins("REPLICAOF") && text.contains(" enabled (") {
-        FailoverMark::Demoted
+        FailoverMilestoneKind::Demoted
     } else {
         return None;
     })
@@ -124,9 +133,9 @@ impl MilestoneTracker {
             ServerEvent::Failover { state, how, .. } => {
                 self.of(node).1 = state;
                 let what = match state {
-                    FailoverState::NoFailover => FailoverMark::Over(how),
-                    FailoverState::WaitForSync => FailoverMark::Requested,
-                    FailoverState::InProgress => FailoverMark::InProgress,
+                    FailoverState::NoFailover => FailoverMilestoneKind::Over(how),
+                    FailoverState::WaitForSync => FailoverMilestoneKind::Requested,
+                    FailoverState::InProgress => FailoverMilestoneKind::InProgress,
                 };
                 self.passed.push(FailoverMilestone { at, node, what });
             }
@@ -135,8 +144,12 @@ impl MilestoneTracker {
                 let before = state.0.replace(role);
                 let outside = state.1 == FailoverState::NoFailover;
                 let what = match (before, role) {
-                    (Some(Role::Replica), Role::Primary) if outside => FailoverMark::Promoted,
-                    (Some(Role::Primary), Role::Replica) if outside => FailoverMark::Demoted,
+                    (Some(Role::Replica), Role::Primary) if outside => {
+                        FailoverMilestoneKind::Promoted
+                    }
+                    (Some(Role::Primary), Role::Replica) if outside => {
+                        FailoverMilestoneKind::Demoted
+                    }
                     (_, Role::Primary | Role::Replica) => return,
                 };
                 self.passed.push(FailoverMilestone { at, node, what });
@@ -196,23 +209,23 @@ mod tests {
         let all = [
             (
                 "FAILOVER requested to any replica.",
-                Some(FailoverMark::Requested),
+                Some(FailoverMilestoneKind::Requested),
             ),
             (
                 "Failover target 127.0.0.1:7012 is synced, failing over.",
-                Some(FailoverMark::InProgress),
+                Some(FailoverMilestoneKind::InProgress),
             ),
             (
                 "FAILOVER to 127.0.0.1:7012 time out exceeded, failing over.",
-                Some(FailoverMark::InProgress),
+                Some(FailoverMilestoneKind::InProgress),
             ),
             (
                 "FAILOVER to 127.0.0.1:7012 aborted: Failover target rejected psync request",
-                Some(FailoverMark::Over(FailoverEnd::Rejected)),
+                Some(FailoverMilestoneKind::Over(FailoverEnd::Rejected)),
             ),
             (
                 "MASTER MODE enabled (failover request from 'id=4')",
-                Some(FailoverMark::Promoted),
+                Some(FailoverMilestoneKind::Promoted),
             ),
             ("Full resync from primary: 0:0", None),
         ];
@@ -221,7 +234,7 @@ mod tests {
         }
         assert_eq!(
             parse_log_line("Full resync from primary: 0:0", true),
-            Some(FailoverMark::Over(FailoverEnd::Success))
+            Some(FailoverMilestoneKind::Over(FailoverEnd::Success))
         );
     }
 }

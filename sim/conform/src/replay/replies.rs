@@ -100,14 +100,14 @@ pub fn target(text: &str, servers: &NodeTable) -> Option<NodeId> {
 
 /// A server's role, failover state and link, as `INFO replication` reports them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct InfoState {
+pub struct InfoReplicationState {
     pub role: Role,
     pub failover: FailoverState,
     /// `true` if it is a replica whose link to its primary is up.
     pub linked: bool,
 }
 
-impl std::fmt::Display for InfoState {
+impl std::fmt::Display for InfoReplicationState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let role = match (self.role, self.linked) {
             (Role::Primary, _) => "primary",

@@ -8,12 +8,12 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
-use super::calibration::{InferredDelay, ProcessStop, RejectionChange};
+use super::calibration::{InferredProxyDelay, ProcessStop, ProxyRejectionChange};
 use super::command_parser::CommandReader;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{handshakes, openers};
-use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant, length};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant, length};
 
 /// A condition that the script waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -88,7 +88,7 @@ pub enum ScriptAction {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum StepKind {
+pub enum ScriptStepKind {
     Wait(ScriptCondition),
     Do(ScriptAction),
 }
@@ -99,7 +99,7 @@ pub struct ScriptStep {
     pub at: Time,
     /// Zero-based index of its line in the recording.
     pub line: usize,
-    pub what: StepKind,
+    pub what: ScriptStepKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,7 +119,7 @@ impl ReplayScript {
     /// Fails if a step cannot be played back.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     pub fn of(
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         servers: &NodeTable,
         reader: &mut CommandReader,
     ) -> Result<ReplayScript, RecordingError> {
@@ -128,17 +128,17 @@ impl ReplayScript {
             lag: Duration::ZERO,
             unknown: Vec::new(),
         };
-        let operator = |line: &&RecordedLine| line.who == "admin";
+        let operator = |line: &&RecordingFileLine| line.who == "admin";
         let connects = recording.iter().filter(operator);
-        let connects = connects.filter(|line| matches!(line.event, LineEvent::Connect { .. }));
+        let connects = connects.filter(|line| matches!(line.event, RecordedEvent::Connect { .. }));
         let one_by_one = connects.count() == 0;
         let mut anew = true;
         for (index, line) in recording.iter().enumerate() {
             match line.who.as_str() {
                 "lab" => script.read_recorder_line(recording, index, servers)?,
                 "admin" => match &line.event {
-                    LineEvent::Connect { .. } => anew = true,
-                    LineEvent::Tx { node, cmd } => {
+                    RecordedEvent::Connect { .. } => anew = true,
+                    RecordedEvent::Tx { node, cmd } => {
                         let act = ScriptAction::Command {
                             node: servers.require(node, index)?,
                             text: cmd.clone(),
@@ -146,7 +146,7 @@ impl ReplayScript {
                             anew: anew || one_by_one,
                         };
                         anew = false;
-                        script.push(line, index, StepKind::Do(act));
+                        script.push(line, index, ScriptStepKind::Do(act));
                     }
                     _ => {}
                 },
@@ -162,12 +162,12 @@ impl ReplayScript {
         script.steps.push(ScriptStep {
             at: end.unwrap_or_default(),
             line: over,
-            what: StepKind::Do(ScriptAction::End),
+            what: ScriptStepKind::Do(ScriptAction::End),
         });
         Ok(script)
     }
 
-    fn push(&mut self, line: &RecordedLine, index: usize, what: StepKind) {
+    fn push(&mut self, line: &RecordingFileLine, index: usize, what: ScriptStepKind) {
         self.steps.push(ScriptStep {
             at: instant(line.t),
             line: index,
@@ -178,50 +178,50 @@ impl ReplayScript {
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_recorder_line(
         &mut self,
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         index: usize,
         servers: &NodeTable,
     ) -> Result<(), RecordingError> {
         let line = &recording[index];
         let what = match &line.event {
-            LineEvent::Start { node, .. } => {
+            RecordedEvent::Start { node, .. } => {
                 let node = servers.require(node, index)?;
                 let same = |step: &ScriptStep| {
                     let act = step.act();
                     matches!(act, Some(ScriptAction::Start { node: other, .. }) if *other == node)
                 };
-                StepKind::Do(ScriptAction::Start {
+                ScriptStepKind::Do(ScriptAction::Start {
                     node,
                     primary: configured_primary(&recording[index + 1..], servers, node),
                     again: self.steps.iter().any(same),
                 })
             }
-            LineEvent::Paired => StepKind::Wait(ScriptCondition::Paired),
-            LineEvent::Mark { what } if what == "psync-failover-seen" => {
-                StepKind::Wait(ScriptCondition::PsyncFailover)
+            RecordedEvent::Paired => ScriptStepKind::Wait(ScriptCondition::Paired),
+            RecordedEvent::Mark { what } if what == "psync-failover-seen" => {
+                ScriptStepKind::Wait(ScriptCondition::PsyncFailover)
             }
-            LineEvent::Mark { what } => match what.strip_suffix(" listens again") {
+            RecordedEvent::Mark { what } => match what.strip_suffix(" listens again") {
                 Some(proxy) => {
                     let node = servers.behind_proxy(proxy).ok_or_else(|| {
                         RecordingError::at(index, quoted(what), "a proxy's name in it")
                     })?;
-                    StepKind::Do(ScriptAction::Refuse(node, false))
+                    ScriptStepKind::Do(ScriptAction::Refuse(node, false))
                 }
                 // Any other mark only names a position in the script.
                 None => return Ok(()),
             },
-            LineEvent::Reached { node, what } => {
+            RecordedEvent::Reached { node, what } => {
                 match parse_condition(node, what, index, servers)? {
-                    Some(wait) => StepKind::Wait(wait),
+                    Some(wait) => ScriptStepKind::Wait(wait),
                     None => {
                         self.unknown.push(what.clone());
                         return Ok(());
                     }
                 }
             }
-            LineEvent::Signal { node, sig } => {
+            RecordedEvent::Signal { node, sig } => {
                 let node = servers.require(node, index)?;
-                StepKind::Do(match sig.as_str() {
+                ScriptStepKind::Do(match sig.as_str() {
                     "SIGSTOP" => ScriptAction::Stop(node, true),
                     "SIGCONT" => ScriptAction::Stop(node, false),
                     "SIGKILL" => ScriptAction::Kill(node),
@@ -234,7 +234,7 @@ impl ReplayScript {
                     }
                 })
             }
-            LineEvent::End { loop_maxlag_ms } => {
+            RecordedEvent::End { loop_maxlag_ms } => {
                 self.lag = length(*loop_maxlag_ms);
                 return Ok(());
             }
@@ -247,20 +247,22 @@ impl ReplayScript {
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_proxy_line(
         &mut self,
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         index: usize,
         servers: &NodeTable,
         node: NodeId,
     ) {
         let line = &recording[index];
         let actions = match &line.event {
-            LineEvent::PxHold { dirs, .. } => {
+            RecordedEvent::PxHold { dirs, .. } => {
                 let message = last_handshake_message(&recording[..index], servers, node, None);
                 self.wait_for_message(message, recording, None);
                 vec![ScriptAction::Hold(node, dirs.clone())]
             }
-            LineEvent::PxRelease { dirs, .. } => vec![ScriptAction::Release(node, dirs.clone())],
-            LineEvent::PxCut { link, why } => {
+            RecordedEvent::PxRelease { dirs, .. } => {
+                vec![ScriptAction::Release(node, dirs.clone())]
+            }
+            RecordedEvent::PxCut { link, why } => {
                 let message =
                     last_handshake_message(&recording[..index], servers, node, Some(*link));
                 // With `cutbefore`, the message itself was not forwarded.
@@ -272,15 +274,15 @@ impl ReplayScript {
                 actions.extend(withheld.map(|held| ScriptAction::Release(node, vec![held.way])));
                 actions
             }
-            LineEvent::PxRefuse => vec![ScriptAction::Refuse(node, true)],
-            LineEvent::PxListen => vec![ScriptAction::Refuse(node, false)],
-            LineEvent::PxDelay { ms, .. } => [ProxyDirection::C2s, ProxyDirection::S2c]
+            RecordedEvent::PxRefuse => vec![ScriptAction::Refuse(node, true)],
+            RecordedEvent::PxListen => vec![ScriptAction::Refuse(node, false)],
+            RecordedEvent::PxDelay { ms, .. } => [ProxyDirection::C2s, ProxyDirection::S2c]
                 .map(|way| ScriptAction::Delay(node, way, length(*ms)))
                 .into(),
             _ => return,
         };
         for action in actions {
-            self.push(line, index, StepKind::Do(action));
+            self.push(line, index, ScriptStepKind::Do(action));
         }
     }
 
@@ -288,7 +290,7 @@ impl ReplayScript {
     fn wait_for_message(
         &mut self,
         message: Option<HandshakeMessage>,
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         act: Option<ScriptAction>,
     ) {
         let Some(message) = message else { return };
@@ -299,8 +301,8 @@ impl ReplayScript {
             what,
         };
         let steps = [
-            Some(StepKind::Wait(message.condition)),
-            act.map(StepKind::Do),
+            Some(ScriptStepKind::Wait(message.condition)),
+            act.map(ScriptStepKind::Do),
         ];
         let steps = steps.into_iter().flatten().map(step);
         self.steps.splice(after..after, steps);
@@ -308,7 +310,7 @@ impl ReplayScript {
 
     /// Returns the time and index of the step that ends the initial sync.
     pub fn begin(&self) -> Option<(Time, usize)> {
-        let waits = |step: &ScriptStep| step.what == StepKind::Wait(ScriptCondition::Paired);
+        let waits = |step: &ScriptStep| step.what == ScriptStepKind::Wait(ScriptCondition::Paired);
         let index = self.steps.iter().position(waits)?;
         Some((self.steps[index].at, index))
     }
@@ -317,7 +319,7 @@ impl ReplayScript {
     pub(crate) fn stops(&self) -> Vec<ProcessStop> {
         let mut stops: Vec<ProcessStop> = Vec::new();
         for step in &self.steps {
-            if let StepKind::Do(ScriptAction::Stop(node, stopped)) = step.what {
+            if let ScriptStepKind::Do(ScriptAction::Stop(node, stopped)) = step.what {
                 let open = |stop: &&mut ProcessStop| stop.node == node && stop.to == Time::NEVER;
                 match (stopped, stops.iter_mut().find(open)) {
                     (true, None) => stops.push(ProcessStop {
@@ -334,15 +336,15 @@ impl ReplayScript {
     }
 
     /// Inserts the inferred changes of proxy delays.
-    pub fn delay(&mut self, delays: &[InferredDelay]) {
-        for &InferredDelay { at, node, way, by } in delays {
+    pub fn delay(&mut self, delays: &[InferredProxyDelay]) {
+        for &InferredProxyDelay { at, node, way, by } in delays {
             self.insert(at, ScriptAction::Delay(node, way, by));
         }
     }
 
     /// Inserts the inferred periods in which proxies reset connections.
-    pub(crate) fn reject(&mut self, rejections: &[RejectionChange]) {
-        for RejectionChange { at, node, begins } in rejections {
+    pub(crate) fn reject(&mut self, rejections: &[ProxyRejectionChange]) {
+        for ProxyRejectionChange { at, node, begins } in rejections {
             self.insert(*at, ScriptAction::Reject(*node, *begins));
         }
     }
@@ -383,7 +385,7 @@ impl ReplayScript {
         // `End` stays last.
         let index = index.min(self.steps.len() - 1);
         let line = self.steps[index].line;
-        let what = StepKind::Do(act);
+        let what = ScriptStepKind::Do(act);
         self.steps.insert(index, ScriptStep { at, line, what });
     }
 }
@@ -402,13 +404,13 @@ struct HandshakeMessage {
 /// The proxy's next action may have been a reaction to it. Stream data arrives all the time and
 /// triggers nothing.
 fn last_handshake_message(
-    before: &[RecordedLine],
+    before: &[RecordingFileLine],
     servers: &NodeTable,
     to: NodeId,
     of: Option<u32>,
 ) -> Option<HandshakeMessage> {
     let message = before.iter().enumerate().rev().find_map(|(index, line)| {
-        let LineEvent::Px { link, dir, .. } = &line.event else {
+        let RecordedEvent::Px { link, dir, .. } = &line.event else {
             return None;
         };
         let mine = servers.behind_proxy(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
@@ -436,9 +438,13 @@ fn last_handshake_message(
 
 /// Infers the primary in a server's configuration file from its first connection attempt or its
 /// first `INFO`. Returns `None` if `REPLICAOF` or a failover comes first.
-fn configured_primary(after: &[RecordedLine], servers: &NodeTable, node: NodeId) -> Option<NodeId> {
+fn configured_primary(
+    after: &[RecordingFileLine],
+    servers: &NodeTable,
+    node: NodeId,
+) -> Option<NodeId> {
     for line in after {
-        if let LineEvent::Tx { node: to, cmd } = &line.event {
+        if let RecordedEvent::Tx { node: to, cmd } = &line.event {
             let moves = ["REPLICAOF", "SLAVEOF", "FAILOVER"];
             if servers.node(to) == Some(node)
                 && moves.iter().any(|message| cmd.starts_with(message))
@@ -446,7 +452,7 @@ fn configured_primary(after: &[RecordedLine], servers: &NodeTable, node: NodeId)
                 return None;
             }
         }
-        if let LineEvent::Start { node: other, .. } = &line.event
+        if let RecordedEvent::Start { node: other, .. } = &line.event
             && servers.node(other) == Some(node)
         {
             return None;
@@ -454,7 +460,7 @@ fn configured_primary(after: &[RecordedLine], servers: &NodeTable, node: NodeId)
         if servers.node(&line.who) != Some(node) {
             continue;
         }
-        if let LineEvent::Log { line } = &line.event {
+        if let RecordedEvent::Log { line } = &line.event {
             if line.starts_with("Before turning into a replica") {
                 return None;
             }
@@ -463,7 +469,7 @@ fn configured_primary(after: &[RecordedLine], servers: &NodeTable, node: NodeId)
                 return servers.at_port(port.parse().ok()?);
             }
         }
-        if let LineEvent::Info { d } = &line.event
+        if let RecordedEvent::Info { d } = &line.event
             && d.contains_key("role")
         {
             let port = d.get("master_port")?.as_str()?;
@@ -504,8 +510,8 @@ impl ScriptStep {
     /// Returns the step's action, or `None` if it is a wait.
     pub fn act(&self) -> Option<&ScriptAction> {
         match &self.what {
-            StepKind::Do(act) => Some(act),
-            StepKind::Wait(_) => None,
+            ScriptStepKind::Do(act) => Some(act),
+            ScriptStepKind::Wait(_) => None,
         }
     }
 }
@@ -515,7 +521,7 @@ mod tests {
     use super::*;
 
     fn script(lines: &[&str]) -> Result<ReplayScript, RecordingError> {
-        let lines: Vec<RecordedLine> = lines
+        let lines: Vec<RecordingFileLine> = lines
             .iter()
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
@@ -541,22 +547,22 @@ mod tests {
             r#"{"t":6.5,"who":"lab","ev":"end","loop_maxlag_ms":2.5}"#,
         ])
         .expect("a script");
-        let what: Vec<&StepKind> = script.steps.iter().map(|step| &step.what).collect();
+        let what: Vec<&ScriptStepKind> = script.steps.iter().map(|step| &step.what).collect();
         let b = NodeId(1);
         assert_eq!(
             what[2],
-            &StepKind::Do(ScriptAction::Hold(b, vec![ProxyDirection::C2s]))
+            &ScriptStepKind::Do(ScriptAction::Hold(b, vec![ProxyDirection::C2s]))
         );
         assert!(matches!(
             what[3],
-            StepKind::Do(ScriptAction::Command { command: Ok(_), .. })
+            ScriptStepKind::Do(ScriptAction::Command { command: Ok(_), .. })
         ));
         assert_eq!(
             what[4],
-            &StepKind::Wait(ScriptCondition::Role(b, Role::Primary))
+            &ScriptStepKind::Wait(ScriptCondition::Role(b, Role::Primary))
         );
-        assert_eq!(what[5], &StepKind::Do(ScriptAction::Refuse(b, false)));
-        assert_eq!(what[6], &StepKind::Do(ScriptAction::End));
+        assert_eq!(what[5], &ScriptStepKind::Do(ScriptAction::Refuse(b, false)));
+        assert_eq!(what[6], &ScriptStepKind::Do(ScriptAction::End));
         assert_eq!(script.steps[6].at, Time(6_500_000));
         assert_eq!(script.lag, Duration(2_500_000));
     }

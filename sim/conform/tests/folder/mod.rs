@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use flate2::read::MultiGzDecoder;
-use rebound_conform::recording::RecordedLine;
-use rebound_conform::{Agreement, parse};
+use rebound_conform::recording::RecordingFileLine;
+use rebound_conform::{ModelAgreement, parse};
 
 /// Returns all recordings below the directory, sorted, or `None` if no directory is named.
 pub fn files() -> Option<Vec<PathBuf>> {
@@ -30,7 +30,7 @@ fn found(folder: &Path, files: &mut Vec<PathBuf>) {
     }
 }
 
-pub fn read(path: &Path) -> Vec<RecordedLine> {
+pub fn read(path: &Path) -> Vec<RecordingFileLine> {
     let mut text = String::new();
     let file = File::open(path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
     let read = MultiGzDecoder::new(file).read_to_string(&mut text);
@@ -53,7 +53,7 @@ pub fn for_each(files: &[PathBuf], each: impl Fn(&Path) + Sync) {
 }
 
 /// Asserts that every file agrees with the model. `compare` returns `None` to skip a file.
-pub fn all_agree(files: &[PathBuf], compare: impl Fn(&Path) -> Option<Agreement> + Sync) {
+pub fn all_agree(files: &[PathBuf], compare: impl Fn(&Path) -> Option<ModelAgreement> + Sync) {
     let differ = AtomicUsize::new(0);
     for_each(files, |path| match compare(path) {
         Some(agreement) if agreement.agrees() => println!("{}: agrees", agreement.title()),

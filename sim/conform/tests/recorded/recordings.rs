@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use rebound_conform::recording::RecordedLine;
-use rebound_conform::{Agreement, compare_recording, parse};
+use rebound_conform::recording::RecordingFileLine;
+use rebound_conform::{ModelAgreement, compare_recording, parse};
 use rebound_sim::valkey::Behaviour;
 
 pub struct Recorded {
@@ -14,7 +14,7 @@ pub struct Recorded {
     /// Its script, such as `S2-hold`.
     pub script: String,
     path: PathBuf,
-    lines: Vec<RecordedLine>,
+    lines: Vec<RecordingFileLine>,
 }
 
 fn sorted(folder: &Path) -> Vec<PathBuf> {
@@ -67,19 +67,19 @@ pub fn of(label: &str, script: &str) -> Vec<&'static Recorded> {
 }
 
 /// Compares a recording with the model.
-pub fn compare(recorded: &Recorded, behaviour: &'static Behaviour) -> Agreement {
+pub fn compare(recorded: &Recorded, behaviour: &'static Behaviour) -> ModelAgreement {
     compare_recording(&recorded.lines, behaviour)
         .unwrap_or_else(|e| panic!("{}: {e}", recorded.path.display()))
 }
 
 /// Returns each recording's comparison with the model of its own version, in order.
-pub fn agreements() -> &'static [Agreement] {
-    static AGREEMENTS: OnceLock<Vec<Agreement>> = OnceLock::new();
+pub fn agreements() -> &'static [ModelAgreement] {
+    static AGREEMENTS: OnceLock<Vec<ModelAgreement>> = OnceLock::new();
     AGREEMENTS.get_or_init(|| {
         let all = all();
         let next = AtomicUsize::new(0);
         let threads = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut done: Vec<(usize, Agreement)> = std::thread::scope(|scope| {
+        let mut done: Vec<(usize, ModelAgreement)> = std::thread::scope(|scope| {
             let workers: Vec<_> = (0..threads)
                 .map(|_| {
                     scope.spawn(|| {

@@ -2,11 +2,11 @@
 //! as Valkey logs. The sound ones must agree, and each broken rule must be detected.
 
 use rebound_conform::cluster::{
-    ClusterHistory, ClusterMilestone, MilestoneKind, compare_distributions, compare_histories,
-    histories,
+    ClusterHistory, ClusterMilestone, ClusterMilestoneKind, compare_distributions,
+    compare_histories, histories,
 };
-use rebound_conform::recording::RecordedLine;
-use rebound_conform::{Agreement, Observation, compare_recording, parse};
+use rebound_conform::recording::RecordingFileLine;
+use rebound_conform::{ComparedAspect, ModelAgreement, compare_recording, parse};
 use rebound_sim::valkey::{
     Behaviour, ClusterRules, ElectionDelay, ElectionReset, HASH_SLOTS, VoteRefusal,
 };
@@ -88,7 +88,7 @@ fn slots(script: &ClusterScript, node: &str) -> (u16, u16) {
 }
 
 /// Builds the recording of a script with these server lines.
-fn recording(script: &ClusterScript, label: &str, told: &[String]) -> Vec<RecordedLine> {
+fn recording(script: &ClusterScript, label: &str, told: &[String]) -> Vec<RecordingFileLine> {
     let mut text = format!(
         r#"{{"t":0,"who":"lab","ev":"meta","label":"{label}","version":"v={label}","scenario":"S0","variant":"made","n":1,"nt":2000}}"#
     );
@@ -109,7 +109,7 @@ fn recording(script: &ClusterScript, label: &str, told: &[String]) -> Vec<Record
         r#"{{"t":{},"who":"lab","ev":"end","loop_maxlag_ms":1}}"#,
         1_000 + script.lasts
     );
-    let mut lines: Vec<RecordedLine> = done
+    let mut lines: Vec<RecordingFileLine> = done
         .chain(told.iter().cloned())
         .chain([end])
         .map(|line| serde_json::from_str(&line).unwrap_or_else(|e| panic!("{line}: {e}")))
@@ -134,50 +134,50 @@ fn told(script: &ClusterScript, milestone: &ClusterMilestone) -> Vec<String> {
         )
     };
     let lines = match what {
-        MilestoneKind::Suspects(peer) => return vec![seen(peer, "master,fail?", "")],
-        MilestoneKind::TakesBack(peer) => return vec![seen(peer, "master", "")],
-        MilestoneKind::Learns(peer) => {
+        ClusterMilestoneKind::Suspects(peer) => return vec![seen(peer, "master,fail?", "")],
+        ClusterMilestoneKind::TakesBack(peer) => return vec![seen(peer, "master", "")],
+        ClusterMilestoneKind::Learns(peer) => {
             let (first, last) = slots(script, &peer.to_uppercase());
             return vec![seen(peer, "master", &format!("{first}-{last}"))];
         }
-        MilestoneKind::Fails(peer) => vec![format!("Marking node {} () as failing (quorum reached).", id(peer))],
-        MilestoneKind::Down => vec!["Cluster state changed: fail".to_owned()],
-        MilestoneKind::Up => vec!["Cluster state changed: ok".to_owned()],
-        MilestoneKind::Plans { delay, rank, primaries } => vec![format!(
+        ClusterMilestoneKind::Fails(peer) => vec![format!("Marking node {} () as failing (quorum reached).", id(peer))],
+        ClusterMilestoneKind::Down => vec!["Cluster state changed: fail".to_owned()],
+        ClusterMilestoneKind::Up => vec!["Cluster state changed: ok".to_owned()],
+        ClusterMilestoneKind::Plans { delay, rank, primaries } => vec![format!(
             "Start of election delayed for {delay} milliseconds (rank #{rank}, primary rank #{primaries}, offset 99)."
         )],
-        MilestoneKind::Moves => vec!["Replica rank updated to #0, added 0 milliseconds of delay.".to_owned()],
-        MilestoneKind::Asks(epoch) => vec![format!(
+        ClusterMilestoneKind::Moves => vec!["Replica rank updated to #0, added 0 milliseconds of delay.".to_owned()],
+        ClusterMilestoneKind::Asks(epoch) => vec![format!(
             "Starting a failover election for epoch {epoch}, node config epoch is 1"
         )],
-        MilestoneKind::Votes(to, epoch) => vec![format!("Failover auth granted to {} () for epoch {epoch}", id(to))],
-        MilestoneKind::Refuses(to, VoteRefusal::OldSlots) => vec![format!(
+        ClusterMilestoneKind::Votes(to, epoch) => vec![format!("Failover auth granted to {} () for epoch {epoch}", id(to))],
+        ClusterMilestoneKind::Refuses(to, VoteRefusal::OldSlots) => vec![format!(
             "Failover auth denied to {} (): slot 0 epoch (5) > reqConfigEpoch (1)",
             id(to)
         )],
-        MilestoneKind::Refuses(to, why) => {
+        ClusterMilestoneKind::Refuses(to, why) => {
             assert_eq!(*why, VoteRefusal::VotedLately, "no other comes up here");
             vec![format!(
                 "Failover auth denied to {} (): can't vote about this primary before 9 milliseconds",
                 id(to)
             )]
         }
-        MilestoneKind::Wins(epoch) => vec![format!("configEpoch set to {epoch} after successful failover")],
-        MilestoneKind::TakesEpoch(epoch) => vec![format!("New configEpoch set to {epoch}")],
-        MilestoneKind::GivesUp(ElectionReset::ManualFailover) => vec![
+        ClusterMilestoneKind::Wins(epoch) => vec![format!("configEpoch set to {epoch} after successful failover")],
+        ClusterMilestoneKind::TakesEpoch(epoch) => vec![format!("New configEpoch set to {epoch}")],
+        ClusterMilestoneKind::GivesUp(ElectionReset::ManualFailover) => vec![
             "Failover election in progress for epoch 4, but received a new manual failover. Resetting the election.".to_owned(),
         ],
-        MilestoneKind::GivesUp(_) => vec![
+        ClusterMilestoneKind::GivesUp(_) => vec![
             "Failover election in progress for epoch 4, but received a claim from node x".to_owned(),
         ],
-        MilestoneKind::Expires => vec!["Currently unable to failover: Failover attempt expired.".to_owned()],
-        MilestoneKind::Accepts => vec!["Manual failover user request accepted (user request from 'id=1').".to_owned()],
-        MilestoneKind::Pauses(by) => vec![format!("Manual failover requested by replica {} ().", id(by))],
-        MilestoneKind::TimesOut => vec!["Manual failover timed out.".to_owned()],
-        MilestoneKind::Promoted => vec!["Setting secondary replication ID to x, valid up to offset: 9.".to_owned()],
-        MilestoneKind::Demoted => vec!["Before turning into a replica, using my own primary parameters".to_owned()],
-        MilestoneKind::GoesOn => vec!["Successful partial resynchronization with primary.".to_owned()],
-        MilestoneKind::StartsOver => vec!["Full resync from primary: x:0".to_owned()],
+        ClusterMilestoneKind::Expires => vec!["Currently unable to failover: Failover attempt expired.".to_owned()],
+        ClusterMilestoneKind::Accepts => vec!["Manual failover user request accepted (user request from 'id=1').".to_owned()],
+        ClusterMilestoneKind::Pauses(by) => vec![format!("Manual failover requested by replica {} ().", id(by))],
+        ClusterMilestoneKind::TimesOut => vec!["Manual failover timed out.".to_owned()],
+        ClusterMilestoneKind::Promoted => vec!["Setting secondary replication ID to x, valid up to offset: 9.".to_owned()],
+        ClusterMilestoneKind::Demoted => vec!["Before turning into a replica, using my own primary parameters".to_owned()],
+        ClusterMilestoneKind::GoesOn => vec!["Successful partial resynchronization with primary.".to_owned()],
+        ClusterMilestoneKind::StartsOver => vec!["Full resync from primary: x:0".to_owned()],
     };
     lines.into_iter().map(log).collect()
 }
@@ -204,7 +204,7 @@ fn runs(script: &ClusterScript, behaviour: &'static Behaviour, count: u64) -> Ve
 }
 
 /// Compares the recording of this history with the sound model of the version.
-fn compared(script: &ClusterScript, servers: &ClusterHistory, name: &str) -> Agreement {
+fn compared(script: &ClusterScript, servers: &ClusterHistory, name: &str) -> ModelAgreement {
     let mut told: Vec<String> = servers
         .milestones
         .iter()
@@ -267,13 +267,13 @@ fn broken_rules_of_elections_are_detected() {
         // One run may look sound by chance.
         let runs = runs(script, rules, 5);
         let agreed = runs.iter().map(|run| compared(script, run, name));
-        let agreed = agreed.take_while(Agreement::agrees).count();
+        let agreed = agreed.take_while(ModelAgreement::agrees).count();
         assert!(agreed < 5, "{what} was not noticed");
     }
 }
 
 /// Compares a run of 8.1 after applying `change` to each milestone.
-fn changed(change: impl Fn(&ClusterMilestone) -> Vec<ClusterMilestone>) -> Agreement {
+fn changed(change: impl Fn(&ClusterMilestone) -> Vec<ClusterMilestone>) -> ModelAgreement {
     let mut servers = runs(&CRASH, behaviour("8.1"), 1).remove(0);
     servers.milestones = servers.milestones.iter().flat_map(change).collect();
     compared(&CRASH, &servers, "8.1")
@@ -283,7 +283,7 @@ fn changed(change: impl Fn(&ClusterMilestone) -> Vec<ClusterMilestone>) -> Agree
 fn a_replica_without_a_rank_is_detected() {
     let agreement = changed(|milestone| {
         let mut milestone = milestone.clone();
-        if let MilestoneKind::Plans { rank, .. } = &mut milestone.what {
+        if let ClusterMilestoneKind::Plans { rank, .. } = &mut milestone.what {
             *rank = 0;
         }
         vec![milestone]
@@ -295,10 +295,10 @@ fn a_replica_without_a_rank_is_detected() {
 fn a_second_vote_in_an_election_is_detected() {
     let agreement = changed(|milestone| {
         let mut votes = vec![milestone.clone()];
-        if let MilestoneKind::Votes(to, epoch) = &milestone.what {
+        if let ClusterMilestoneKind::Votes(to, epoch) = &milestone.what {
             let other = if to == "b" { "g" } else { "b" };
             votes.push(ClusterMilestone {
-                what: MilestoneKind::Votes(other.to_owned(), *epoch),
+                what: ClusterMilestoneKind::Votes(other.to_owned(), *epoch),
                 ..milestone.clone()
             });
         }
@@ -322,7 +322,7 @@ fn a_wrong_frequency_is_detected_by_several_recordings() {
             let servers = runs(script, rules, 20);
             let model = runs(script, behaviour(name), 60).split_off(20);
             let observed = compare_distributions(&servers, &model);
-            observed.iter().any(Observation::differs)
+            observed.iter().any(ComparedAspect::differs)
         };
         assert!(!differ(behaviour(name)), "{name}");
         assert!(differ(broken), "{name}");
@@ -335,7 +335,7 @@ fn another_owner_in_the_end_is_a_difference() {
     let mut other = model[3].clone();
     other
         .milestones
-        .retain(|m| !matches!(&m.what, MilestoneKind::Learns(_)) || m.node != "c");
+        .retain(|m| !matches!(&m.what, ClusterMilestoneKind::Learns(_)) || m.node != "c");
     let observed = compare_histories(&[other], &model);
     let differs = observed
         .iter()

@@ -1,7 +1,7 @@
 //! Comparison of the cluster recordings in an external directory with the model of their version.
 
 use rebound_conform::compare_recording;
-use rebound_conform::recording::LineEvent;
+use rebound_conform::recording::RecordedEvent;
 use rebound_sim::valkey::Behaviour;
 
 use crate::folder::{all_agree, files, read};
@@ -14,11 +14,11 @@ fn recordings_of_a_folder_agree() {
         let lines = read(path);
         if !lines
             .iter()
-            .any(|line| matches!(line.event, LineEvent::Node { .. }))
+            .any(|line| matches!(line.event, RecordedEvent::Node { .. }))
         {
             return None;
         }
-        let LineEvent::Meta { label, .. } = &lines[0].event else {
+        let RecordedEvent::Meta { label, .. } = &lines[0].event else {
             panic!("{path:?}: no meta");
         };
         let behaviour = Behaviour::of_server(label);

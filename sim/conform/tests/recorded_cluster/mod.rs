@@ -11,8 +11,8 @@ use rebound_conform::cluster::{
     self, ManualFailoverRun, SEEDS, SampleCoverage, bus_paths, compare_manual_failovers, fact_sets,
     facts, model_runs,
 };
-use rebound_conform::recording::RecordedLine;
-use rebound_conform::{Observation, ObservationOutcome, compare_recording, parse};
+use rebound_conform::recording::RecordingFileLine;
+use rebound_conform::{AspectOutcome, ComparedAspect, compare_recording, parse};
 use rebound_sim::valkey::{Behaviour, ClusterFailover};
 
 const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
@@ -21,7 +21,7 @@ const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
 const VERSIONS: usize = 5;
 
 /// Returns all recordings of a bus (`plain` or `busdelay`), sorted by name.
-fn recordings(bus: &str) -> Vec<(PathBuf, Vec<RecordedLine>)> {
+fn recordings(bus: &str) -> Vec<(PathBuf, Vec<RecordingFileLine>)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     let entries = |path: &Path| {
         let entries = fs::read_dir(path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
@@ -52,7 +52,7 @@ fn recordings(bus: &str) -> Vec<(PathBuf, Vec<RecordedLine>)> {
 }
 
 fn runs(bus: &str) -> Vec<ManualFailoverRun> {
-    let read = |(path, lines): (PathBuf, Vec<RecordedLine>)| {
+    let read = |(path, lines): (PathBuf, Vec<RecordingFileLine>)| {
         cluster::read_manual_failover(&lines).unwrap_or_else(|error| panic!("{path:?}: {error}"))
     };
     recordings(bus).into_iter().map(read).collect()
@@ -65,10 +65,10 @@ fn model(behaviour: &str, paths: &str) -> Vec<ManualFailoverRun> {
 }
 
 /// Describes the differences among observations. Empty if there are none.
-fn differences(observed: &[Observation]) -> String {
+fn differences(observed: &[ComparedAspect]) -> String {
     let mut told = String::new();
-    for Observation { what, outcome, .. } in observed {
-        if let ObservationOutcome::Differs(differences) = outcome {
+    for ComparedAspect { what, outcome, .. } in observed {
+        if let AspectOutcome::Differs(differences) = outcome {
             for difference in differences {
                 let (recorded, model) = (&difference.recorded, &difference.model);
                 let _ = writeln!(told, "{what}:\n  recorded {recorded}\n  model    {model}");

@@ -1,7 +1,7 @@
 //! Sentinels with a broken rule, each of which must be detected by built-in scripts and by external
 //! recordings.
 
-use rebound_conform::recording::RecordedLine;
+use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::sentinels::{
     SentinelHistory, compare_distributions, compare_histories, histories, model_histories,
 };
@@ -189,7 +189,7 @@ fn runs(
 
 /// Returns whether the unchanged model cannot have produced these runs.
 fn detects(real: &[SentinelHistory], model: &[SentinelHistory]) -> bool {
-    let differs = |observed: Vec<rebound_conform::Observation>| {
+    let differs = |observed: Vec<rebound_conform::ComparedAspect>| {
         let mut observed = observed.into_iter();
         observed.any(|one| one.differs())
     };
@@ -240,12 +240,12 @@ fn the_sound_rules_are_not() {
 
 /// Returns the broken rules that the recordings of real Sentinels fail to detect.
 pub fn missed(
-    recordings: &[(String, Vec<RecordedLine>)],
-    behaviour: impl Fn(&[RecordedLine]) -> &'static Behaviour,
+    recordings: &[(String, Vec<RecordingFileLine>)],
+    behaviour: impl Fn(&[RecordingFileLine]) -> &'static Behaviour,
 ) -> Vec<&'static str> {
     let is_missed = |broken: &&Broken| {
         let of_scripts =
-            |(name, _): &&(String, Vec<RecordedLine>)| broken.scripts.contains(&name.as_str());
+            |(name, _): &&(String, Vec<RecordingFileLine>)| broken.scripts.contains(&name.as_str());
         let mut both = (Vec::new(), Vec::new());
         for (name, recording) in recordings.iter().filter(of_scripts) {
             let told = histories(recording, behaviour(recording), 0..20, broken.change);

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
-use rebound_conform::recording::{LineEvent, RecordedLine};
+use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
 use rebound_conform::sentinels::{
     ClientHistory, LIBRARIES, SentinelHistory, SentinelMilestone, histories,
 };
-use rebound_conform::{Observation, compare_recording};
+use rebound_conform::{ComparedAspect, compare_recording};
 use rebound_sim::valkey::Behaviour;
 
 use crate::folder::{self, all_agree, for_each, read};
@@ -23,8 +23,8 @@ fn recordings() -> Option<Vec<PathBuf>> {
     Some(files)
 }
 
-fn behaviour(recording: &[RecordedLine]) -> (&'static Behaviour, String) {
-    let LineEvent::Meta { label, variant, .. } = &recording[0].event else {
+fn behaviour(recording: &[RecordingFileLine]) -> (&'static Behaviour, String) {
+    let RecordedEvent::Meta { label, variant, .. } = &recording[0].event else {
         panic!("no meta");
     };
     let version = label.strip_prefix("redis-").unwrap_or(label);
@@ -131,7 +131,7 @@ fn times_are_distributed_alike() {
         );
         let observed = rebound_conform::sentinels::compare_distributions(&real, &model);
         differ += observed.iter().filter(|o| o.differs()).count();
-        for observation in observed.iter().filter(|o| Observation::differs(o)) {
+        for observation in observed.iter().filter(|o| ComparedAspect::differs(o)) {
             println!("  differs: {}", observation.what);
         }
     }

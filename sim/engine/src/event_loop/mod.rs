@@ -3,7 +3,7 @@
 mod prefetcher;
 
 use self::prefetcher::Prefetcher;
-use crate::chooser::{Chooser, StreamId};
+use crate::chooser::{RandomChooser, StreamId};
 use crate::prefetch::Stage;
 use crate::queue::EventQueue;
 use crate::time::Time;
@@ -28,17 +28,17 @@ pub trait World {
     fn settled(&self) -> bool;
 
     /// Returns the number of queued items, such as messages in flight and open connections. It is
-    /// compared periodically with [`Limits::max_backlog`].
+    /// compared periodically with [`RunLimits::max_backlog`].
     fn backlog(&self) -> u64;
 
     /// Returns the work done so far, for worlds in which one event can do any amount of it.
     ///
-    /// It is compared with [`Limits::max_events`] after each event, so it must be cheap.
+    /// It is compared with [`RunLimits::max_events`] after each event, so it must be cheap.
     fn work(&self) -> u64 {
         0
     }
 
-    /// Returns the bytes in use, which are compared periodically with [`Limits::max_memory`].
+    /// Returns the bytes in use, which are compared periodically with [`RunLimits::max_memory`].
     ///
     /// The result must not depend on earlier runs of the same world.
     fn memory(&self) -> u64 {
@@ -53,7 +53,7 @@ pub trait World {
 
     /// Prefetches for an event that is probably due soon. The event may also have happened already.
     #[doc(hidden)]
-    fn prefetch(&self, _event: Self::Event, _stage: Stage, _chooser: &Chooser) {}
+    fn prefetch(&self, _event: Self::Event, _stage: Stage, _chooser: &RandomChooser) {}
 
     /// Returns whether external input, such as bytes on a real socket, can still arrive.
     fn is_open(&self) -> bool {
@@ -83,7 +83,7 @@ pub enum Phase {
 
 /// The start times of the phases, and the budgets of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct RunLimits {
     /// The start of [`Phase::Healing`].
     pub heal_at: Time,
     /// The start of [`Phase::Draining`]. It must not be before `heal_at`.
@@ -105,13 +105,13 @@ pub enum StopReason {
     Settled,
     /// The liveness bound passed with work unfinished.
     Deadline,
-    /// [`Limits::max_events`] was reached.
+    /// [`RunLimits::max_events`] was reached.
     EventBudget,
-    /// [`Limits::max_events`] was reached by [`World::work`].
+    /// [`RunLimits::max_events`] was reached by [`World::work`].
     WorkBudget,
-    /// [`Limits::max_backlog`] was reached.
+    /// [`RunLimits::max_backlog`] was reached.
     BacklogBudget,
-    /// [`Limits::max_memory`] was reached.
+    /// [`RunLimits::max_memory`] was reached.
     MemoryBudget,
 }
 
@@ -128,7 +128,7 @@ pub enum TieBreak {
 /// The virtual clock, the event queue and the randomness of a run.
 pub struct Scheduler<E> {
     /// The source of random choices.
-    pub chooser: Chooser,
+    pub chooser: RandomChooser,
     queue: EventQueue<E>,
     events: u64,
     tie_break: TieBreak,
@@ -140,7 +140,7 @@ pub struct Scheduler<E> {
 impl<E: Copy> Scheduler<E> {
     /// Creates an empty scheduler.
     pub fn new(tie_break: TieBreak) -> Scheduler<E> {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let tie_stream = chooser.stream("engine/tie");
         Scheduler {
             chooser,
@@ -200,7 +200,7 @@ impl<E: Copy> Scheduler<E> {
     ///
     /// # Panics
     /// If the limits are out of order. Scenario validation prevents that.
-    pub fn run<W: World<Event = E>>(&mut self, world: &mut W, limits: &Limits) -> StopReason {
+    pub fn run<W: World<Event = E>>(&mut self, world: &mut W, limits: &RunLimits) -> StopReason {
         assert!(limits.heal_at <= limits.load_until && limits.load_until <= limits.deadline);
         for (phase, begins) in [
             (Phase::Healing, limits.heal_at),
@@ -228,7 +228,7 @@ impl<E: Copy> Scheduler<E> {
         &mut self,
         world: &mut W,
         end: Time,
-        limits: &Limits,
+        limits: &RunLimits,
         draining: bool,
     ) -> Option<StopReason> {
         if let Some((at, future)) = self.reseed.take_if(|(at, _)| *at < end) {
@@ -259,7 +259,7 @@ impl<E: Copy> Scheduler<E> {
         &mut self,
         world: &mut W,
         end: Time,
-        limits: &Limits,
+        limits: &RunLimits,
         draining: bool,
     ) -> Option<StopReason> {
         let mut prefetcher = world.is_large().then(Prefetcher::default);
@@ -291,7 +291,7 @@ impl<E: Copy> Scheduler<E> {
     fn reason_to_stop<W: World>(
         &self,
         world: &W,
-        limits: &Limits,
+        limits: &RunLimits,
         draining: bool,
     ) -> Option<StopReason> {
         if draining && world.settled() {
@@ -367,8 +367,8 @@ mod tests {
         }
     }
 
-    fn limits() -> Limits {
-        Limits {
+    fn limits() -> RunLimits {
+        RunLimits {
             heal_at: Time(1_500_000),
             load_until: Time(3_000_000),
             deadline: Time(10_000_000),
@@ -378,7 +378,7 @@ mod tests {
         }
     }
 
-    fn run(world: &mut Countdown, limits: &Limits) -> (StopReason, Time, u64) {
+    fn run(world: &mut Countdown, limits: &RunLimits) -> (StopReason, Time, u64) {
         let mut scheduler = Scheduler::new(TieBreak::Fifo);
         scheduler.reset(1);
         scheduler.schedule(Time(1_000_000), ());
@@ -415,7 +415,7 @@ mod tests {
             forever: true,
             ..Countdown::default()
         };
-        let few = Limits {
+        let few = RunLimits {
             max_events: 5,
             ..limits()
         };
@@ -443,7 +443,7 @@ mod tests {
             taken: 200_000,
             ..Countdown::default()
         };
-        let many = Limits {
+        let many = RunLimits {
             max_events: 1_000_000,
             deadline: Time(1_000_000_000),
             ..limits()
@@ -510,7 +510,7 @@ mod tests {
             inputs: vec![2, 5, 30],
             seen: Vec::new(),
         };
-        let limits = Limits {
+        let limits = RunLimits {
             heal_at: Time(10),
             load_until: Time(20),
             deadline: Time(1 << 50),

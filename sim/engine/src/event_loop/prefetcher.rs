@@ -4,7 +4,7 @@
 //! that their predecessor just touched. Guessing the others is enough. In a *burst* each event
 //! concerns a different client and the next ones are all scheduled, so the queue pops them early.
 
-use crate::chooser::Chooser;
+use crate::chooser::RandomChooser;
 use crate::event_loop::World;
 use crate::prefetch::Stage;
 use crate::queue::{AHEAD, EventQueue};
@@ -43,7 +43,7 @@ impl<E: Copy> Prefetcher<E> {
         &mut self,
         world: &W,
         queue: &mut EventQueue<E>,
-        chooser: &Chooser,
+        chooser: &RandomChooser,
     ) {
         self.count(chooser.now);
         if self.in_burst {
@@ -72,7 +72,11 @@ impl<E: Copy> Prefetcher<E> {
 
 /// Prefetches for the event at each stage. It is unrolled so that each stage is specialized.
 #[inline]
-fn pass<W: World>(world: &W, event_at: impl Fn(Stage) -> Option<W::Event>, chooser: &Chooser) {
+fn pass<W: World>(
+    world: &W,
+    event_at: impl Fn(Stage) -> Option<W::Event>,
+    chooser: &RandomChooser,
+) {
     macro_rules! each {
         ($($stage:ident)*) => {$(
             if let Some(event) = event_at(Stage::$stage) {
@@ -88,7 +92,7 @@ mod tests {
     use std::cell::RefCell;
 
     use super::Stage::{self, Fifth, First, Fourth, Second, Third};
-    use crate::{Chooser, Limits, Phase, Scheduler, TieBreak, Time, World};
+    use crate::{Phase, RandomChooser, RunLimits, Scheduler, TieBreak, Time, World};
 
     /// Notes the stages that each event had passed when it came.
     struct Watcher {
@@ -118,7 +122,7 @@ mod tests {
             self.is_large
         }
 
-        fn prefetch(&self, event: usize, stage: Stage, _: &Chooser) {
+        fn prefetch(&self, event: usize, stage: Stage, _: &RandomChooser) {
             self.stages.borrow_mut()[event].push(stage);
         }
     }
@@ -134,7 +138,7 @@ mod tests {
             stages: RefCell::new(vec![Vec::new(); 1_000]),
             passed: Vec::new(),
         };
-        let limits = Limits {
+        let limits = RunLimits {
             heal_at: Time::ZERO,
             load_until: Time::ZERO,
             deadline: Time::NEVER,

@@ -8,7 +8,7 @@ use crate::actions::FAULTS;
 /// A kind of fault or operator action. Swarm testing calls it a feature, which a test may include
 /// or omit.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter)]
-pub enum Feature {
+pub enum SwarmFaultKind {
     /// A fault, as scenarios name it.
     #[strum(disabled)]
     Fault(&'static str),
@@ -48,35 +48,35 @@ pub enum Feature {
     SentinelReset,
 }
 
-impl Feature {
-    pub(super) fn all() -> impl Iterator<Item = Feature> {
+impl SwarmFaultKind {
+    pub(super) fn all() -> impl Iterator<Item = SwarmFaultKind> {
         FAULTS
             .into_iter()
-            .map(Feature::Fault)
-            .chain(Feature::iter())
+            .map(SwarmFaultKind::Fault)
+            .chain(SwarmFaultKind::iter())
     }
 
     /// Returns the name that reports and files use.
     pub const fn name(self) -> &'static str {
         match self {
-            Feature::Fault(kind) => kind,
-            Feature::Partition => "partition",
-            Feature::Newcomers => "newcomers",
-            Feature::Failover => "failover",
-            Feature::Force => "force",
-            Feature::Abort => "abort",
-            Feature::ReplicaOf => "replicaof",
-            Feature::SwitchOver => "switch-over",
-            Feature::Takeover => "takeover",
-            Feature::Resharding => "resharding",
-            Feature::Membership => "membership",
-            Feature::ClientPause => "client-pause",
-            Feature::ClientKill => "client-kill",
-            Feature::ConfigSet => "config-set",
-            Feature::Shutdown => "shutdown",
-            Feature::SentinelFault => "sentinel-fault",
-            Feature::SentinelFailover => "sentinel-failover",
-            Feature::SentinelReset => "sentinel-reset",
+            SwarmFaultKind::Fault(kind) => kind,
+            SwarmFaultKind::Partition => "partition",
+            SwarmFaultKind::Newcomers => "newcomers",
+            SwarmFaultKind::Failover => "failover",
+            SwarmFaultKind::Force => "force",
+            SwarmFaultKind::Abort => "abort",
+            SwarmFaultKind::ReplicaOf => "replicaof",
+            SwarmFaultKind::SwitchOver => "switch-over",
+            SwarmFaultKind::Takeover => "takeover",
+            SwarmFaultKind::Resharding => "resharding",
+            SwarmFaultKind::Membership => "membership",
+            SwarmFaultKind::ClientPause => "client-pause",
+            SwarmFaultKind::ClientKill => "client-kill",
+            SwarmFaultKind::ConfigSet => "config-set",
+            SwarmFaultKind::Shutdown => "shutdown",
+            SwarmFaultKind::SentinelFault => "sentinel-fault",
+            SwarmFaultKind::SentinelFailover => "sentinel-failover",
+            SwarmFaultKind::SentinelReset => "sentinel-reset",
         }
     }
 
@@ -84,11 +84,11 @@ impl Feature {
     pub(super) const fn is_failover(self) -> bool {
         matches!(
             self,
-            Feature::Failover
-                | Feature::Force
-                | Feature::SwitchOver
-                | Feature::Takeover
-                | Feature::SentinelFailover
+            SwarmFaultKind::Failover
+                | SwarmFaultKind::Force
+                | SwarmFaultKind::SwitchOver
+                | SwarmFaultKind::Takeover
+                | SwarmFaultKind::SentinelFailover
         )
     }
 
@@ -97,7 +97,7 @@ impl Feature {
     pub(super) fn end(self, plan: &Plan) -> u64 {
         let is_fault = matches!(
             self,
-            Feature::Fault(_) | Feature::Partition | Feature::SentinelFault
+            SwarmFaultKind::Fault(_) | SwarmFaultKind::Partition | SwarmFaultKind::SentinelFault
         );
         if is_fault {
             plan.limits.heal_at.nanos()
@@ -110,18 +110,22 @@ impl Feature {
     pub(super) fn fits(self, plan: &Plan) -> bool {
         let (several, in_cluster) = (plan.nodes.len() > 1, plan.cluster.is_some());
         let fits = match self {
-            Feature::Fault(_)
-            | Feature::ClientPause
-            | Feature::ClientKill
-            | Feature::ConfigSet
-            | Feature::Shutdown => true,
-            Feature::Newcomers => !plan.groups.is_empty(),
-            Feature::Partition | Feature::Failover | Feature::Force => several,
-            Feature::Abort | Feature::ReplicaOf | Feature::SwitchOver => several && !in_cluster,
-            Feature::Takeover | Feature::Resharding | Feature::Membership => several && in_cluster,
-            Feature::SentinelFault | Feature::SentinelFailover | Feature::SentinelReset => {
-                plan.sentinel.is_some()
+            SwarmFaultKind::Fault(_)
+            | SwarmFaultKind::ClientPause
+            | SwarmFaultKind::ClientKill
+            | SwarmFaultKind::ConfigSet
+            | SwarmFaultKind::Shutdown => true,
+            SwarmFaultKind::Newcomers => !plan.groups.is_empty(),
+            SwarmFaultKind::Partition | SwarmFaultKind::Failover | SwarmFaultKind::Force => several,
+            SwarmFaultKind::Abort | SwarmFaultKind::ReplicaOf | SwarmFaultKind::SwitchOver => {
+                several && !in_cluster
             }
+            SwarmFaultKind::Takeover | SwarmFaultKind::Resharding | SwarmFaultKind::Membership => {
+                several && in_cluster
+            }
+            SwarmFaultKind::SentinelFault
+            | SwarmFaultKind::SentinelFailover
+            | SwarmFaultKind::SentinelReset => plan.sentinel.is_some(),
         };
         fits && self.end(plan) > 0
     }

@@ -4,15 +4,15 @@ use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
 use serde_json::Value;
 
-use super::Feature;
+use super::SwarmFaultKind;
 use super::start::{InjectionStart, format_duration};
 use crate::actions::set_duration;
 
 /// One addition to a scenario: a fault, some clients, or a sequence of operator commands.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Injection {
+pub struct FaultInjection {
     /// The kind of injection.
-    pub feature: Feature,
+    pub feature: SwarmFaultKind,
     pub(super) moment: InjectionStart,
     /// The target node and its counterpart.
     pub(super) nodes: [NodeId; 2],
@@ -53,7 +53,7 @@ impl InjectedAction {
 /// The approximate time that a client needs to connect and complete its handshake, in nanoseconds.
 const CONNECTING: u64 = 1_000_000;
 
-impl Injection {
+impl FaultInjection {
     /// Returns whether the injection is expected to have started by `time`.
     pub fn begins_by(&self, time: Time) -> bool {
         self.moment.at <= time.nanos()

@@ -1,6 +1,6 @@
 //! Random injections for the fault search.
 //!
-//! A run adds a few [`Injection`]s, each of one [`Feature`]. They are aimed at a [`Scene`] of an
+//! A run adds a few [`FaultInjection`]s, each of one [`SwarmFaultKind`]. They are aimed at a [`StableRoleInterval`] of an
 //! earlier run, or placed without feedback ([`InjectionTiming`]).
 //!
 //! Injections become ordinary timeline items and client groups, so each run is a self-contained
@@ -18,9 +18,9 @@ use rebound_sim::scenario::{Plan, StepTiming, parse};
 use rebound_sim::valkey::NodeId;
 use serde_json::{Value, json};
 
-pub use feature::Feature;
-pub use injection::Injection;
-pub use scene::{Scene, TargetSide};
+pub use feature::SwarmFaultKind;
+pub use injection::FaultInjection;
+pub use scene::{InjectionTargetNode, StableRoleInterval};
 pub use start::SENTINEL_DECISIONS;
 
 use crate::draw::Draw;
@@ -41,21 +41,21 @@ pub enum InjectionTiming {
 }
 
 /// A generator of injections for one base scenario.
-pub struct Injector {
+pub struct FaultInjector {
     plan: Arc<Plan>,
     written: Value,
     /// The times of the scenario's own steps, in nanoseconds.
     steps: Vec<u64>,
-    features: Vec<Feature>,
+    features: Vec<SwarmFaultKind>,
     budget: usize,
 }
 
 /// The maximum length of a timeline.
 const MAX_ITEMS: usize = 1_000;
 
-impl Injector {
+impl FaultInjector {
     /// Creates a generator that adds up to `budget` injections to each run of `plan`.
-    pub fn new(plan: &Arc<Plan>, budget: u32) -> Injector {
+    pub fn new(plan: &Arc<Plan>, budget: u32) -> FaultInjector {
         let mut written = Value::Object(plan.runnable_fields());
         if !written["timeline"].is_array() {
             written["timeline"] = json!([]);
@@ -64,15 +64,17 @@ impl Injector {
             StepTiming::At(at) => Some((at + item.after).nanos()),
             StepTiming::When { .. } => None,
         });
-        let mut swarm = Injector {
+        let mut swarm = FaultInjector {
             plan: Arc::clone(plan),
             written,
             steps: steps.collect(),
-            features: Feature::all().filter(|one| one.fits(plan)).collect(),
+            features: SwarmFaultKind::all().filter(|one| one.fits(plan)).collect(),
             budget: budget as usize,
         };
         if !swarm.has_room_for_newcomers() {
-            swarm.features.retain(|one| *one != Feature::Newcomers);
+            swarm
+                .features
+                .retain(|one| *one != SwarmFaultKind::Newcomers);
         }
         swarm
     }
@@ -100,18 +102,18 @@ impl Injector {
     }
 
     /// Returns the features that apply to the scenario.
-    pub fn features(&self) -> &[Feature] {
+    pub fn features(&self) -> &[SwarmFaultKind] {
         &self.features
     }
 
     /// Returns a full budget of injections, placed without feedback.
-    pub fn blind(&self, aim: InjectionTiming, draw: &mut Draw) -> Vec<Injection> {
+    pub fn blind(&self, aim: InjectionTiming, draw: &mut Draw) -> Vec<FaultInjection> {
         let mut features = self.features.clone();
         features.retain(|_| aim == InjectionTiming::Anywhere || draw.once_in(2));
         if features.is_empty() {
             return Vec::new();
         }
-        let mut scene = Scene::opening(&self.plan);
+        let mut scene = StableRoleInterval::opening(&self.plan);
         let nodes: Vec<NodeId> = scene.nodes().collect();
         let injection = |_| {
             let feature = *draw.entry(&features);
@@ -130,14 +132,19 @@ impl Injector {
                     InjectionStart::on_trigger(&self.plan, node, step, draw)
                 }
             };
-            let side = *draw.entry(&TargetSide::BOTH);
+            let side = *draw.entry(&InjectionTargetNode::BOTH);
             self.inject((feature, side), &scene, moment, draw)
         };
         (0..self.budget).map(injection).collect()
     }
 
     /// Returns an injection of one feature, aimed at one side of a scene of an earlier run.
-    pub fn aimed(&self, what: (Feature, TargetSide), scene: &Scene, draw: &mut Draw) -> Injection {
+    pub fn aimed(
+        &self,
+        what: (SwarmFaultKind, InjectionTargetNode),
+        scene: &StableRoleInterval,
+        draw: &mut Draw,
+    ) -> FaultInjection {
         let moment = InjectionStart::within(&self.plan, scene, what.0.end(&self.plan), draw);
         self.inject(what, scene, moment, draw)
     }
@@ -149,19 +156,19 @@ impl Injector {
     /// - different settings, from the start of the run.
     pub fn companion_injections(
         &self,
-        injection: &Injection,
-        scene: &Scene,
+        injection: &FaultInjection,
+        scene: &StableRoleInterval,
         outside_failover: bool,
         draw: &mut Draw,
-    ) -> Vec<Injection> {
-        let scene = Scene {
+    ) -> Vec<FaultInjection> {
+        let scene = StableRoleInterval {
             about: injection.nodes.map(Some),
             ..scene.clone()
         };
         let mut companions = Vec::new();
         let mut add = |feature, moment: &InjectionStart, draw: &mut Draw| {
             if self.features.contains(&feature) {
-                let side = *draw.entry(&TargetSide::BOTH);
+                let side = *draw.entry(&InjectionTargetNode::BOTH);
                 companions.push(self.inject((feature, side), &scene, moment.clone(), draw));
             }
         };
@@ -177,21 +184,21 @@ impl Injector {
             add(*draw.entry(&failovers), &moment, draw);
         }
         if !draw.once_in(3) {
-            add(Feature::Newcomers, &moment, draw);
+            add(SwarmFaultKind::Newcomers, &moment, draw);
         }
         if draw.once_in(3) {
-            add(Feature::ConfigSet, &InjectionStart::at(0), draw);
+            add(SwarmFaultKind::ConfigSet, &InjectionStart::at(0), draw);
         }
         companions
     }
 
     fn inject(
         &self,
-        (feature, side): (Feature, TargetSide),
-        scene: &Scene,
+        (feature, side): (SwarmFaultKind, InjectionTargetNode),
+        scene: &StableRoleInterval,
         moment: InjectionStart,
         draw: &mut Draw,
-    ) -> Injection {
+    ) -> FaultInjection {
         let (node, other) = scene.pair(side, draw);
         let site = InjectionSite {
             plan: &self.plan,
@@ -199,7 +206,7 @@ impl Injector {
             node,
             other,
         };
-        Injection {
+        FaultInjection {
             feature,
             moment,
             nodes: [node, other],
@@ -208,11 +215,11 @@ impl Injector {
     }
 
     /// Returns the scenario with the `added` injections.
-    pub fn scenario(&self, added: &[Injection]) -> Value {
+    pub fn scenario(&self, added: &[FaultInjection]) -> Value {
         let mut scenario = self.written.clone();
-        let end = |one: &Injection| one.feature.end(&self.plan);
+        let end = |one: &FaultInjection| one.feature.end(&self.plan);
         let (clients, others): (Vec<_>, Vec<_>) =
-            (added.iter()).partition(|one| one.feature == Feature::Newcomers);
+            (added.iter()).partition(|one| one.feature == SwarmFaultKind::Newcomers);
         if let Some(timeline) = scenario["timeline"].as_array_mut() {
             let room = MAX_ITEMS.saturating_sub(timeline.len());
             timeline.extend(others.iter().flat_map(|one| one.items(end(one))).take(room));

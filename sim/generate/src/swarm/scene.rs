@@ -8,7 +8,7 @@ use crate::draw::Draw;
 
 /// An interval of a run in which no server changes its role or failover state.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Scene {
+pub struct StableRoleInterval {
     /// The start.
     pub from: Time,
     /// The end, where the next scene starts.
@@ -23,22 +23,23 @@ pub struct Scene {
 
 /// The node of a scene that an injection targets.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum TargetSide {
+pub enum InjectionTargetNode {
     /// The first node involved. Network faults affect the path from it to the second.
     First,
     /// The second node involved. Network faults affect the path from it to the first.
     Second,
 }
 
-impl TargetSide {
+impl InjectionTargetNode {
     /// Both sides.
-    pub const BOTH: [TargetSide; 2] = [TargetSide::First, TargetSide::Second];
+    pub const BOTH: [InjectionTargetNode; 2] =
+        [InjectionTargetNode::First, InjectionTargetNode::Second];
 }
 
-impl Scene {
+impl StableRoleInterval {
     /// Returns the scene that is known without a run: the initial roles, until the load ends.
-    pub fn opening(plan: &Plan) -> Scene {
-        Scene {
+    pub fn opening(plan: &Plan) -> StableRoleInterval {
+        StableRoleInterval {
             from: Time::ZERO,
             until: plan.limits.load_until,
             occasion: StepTiming::At(Time::ZERO),
@@ -62,7 +63,7 @@ impl Scene {
     }
 
     /// Returns the target node and its counterpart. They are equal only if there is a single node.
-    pub(super) fn pair(&self, side: TargetSide, draw: &mut Draw) -> (NodeId, NodeId) {
+    pub(super) fn pair(&self, side: InjectionTargetNode, draw: &mut Draw) -> (NodeId, NodeId) {
         // Uninvolved nodes are targeted occasionally, too.
         let [first, second] = self.about.map(|node| node.filter(|_| !draw.once_in(8)));
         let first = first.unwrap_or_else(|| self.any(|_| true, draw).unwrap_or(NodeId(0)));
@@ -74,8 +75,8 @@ impl Scene {
             .or_else(|| self.any(|node| node != first, draw))
             .unwrap_or(first);
         match side {
-            TargetSide::First => (first, second),
-            TargetSide::Second => (second, first),
+            InjectionTargetNode::First => (first, second),
+            InjectionTargetNode::Second => (second, first),
         }
     }
 

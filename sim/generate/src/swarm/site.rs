@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::injection::InjectedAction;
 use super::start::{format_duration, long_duration, short_delay};
-use super::{Feature, Scene};
+use super::{StableRoleInterval, SwarmFaultKind};
 use crate::actions::fault_of;
 use crate::draw::Draw;
 
@@ -27,7 +27,7 @@ const SETTINGS: [&str; 7] = [
 /// The nodes at which an injection is aimed, with their context.
 pub(super) struct InjectionSite<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) scene: &'a Scene,
+    pub(super) scene: &'a StableRoleInterval,
     /// The target node.
     pub(super) node: NodeId,
     /// Its counterpart.
@@ -36,37 +36,37 @@ pub(super) struct InjectionSite<'a> {
 
 impl InjectionSite<'_> {
     /// Returns the actions of one injection.
-    pub(super) fn steps(&self, feature: Feature, draw: &mut Draw) -> Vec<InjectedAction> {
+    pub(super) fn steps(&self, feature: SwarmFaultKind, draw: &mut Draw) -> Vec<InjectedAction> {
         let here = |command: &str| vec![self.run(self.node, command)];
         match feature {
-            Feature::Fault(kind) => vec![self.fault(kind, draw)],
-            Feature::Partition => vec![self.partition(draw)],
-            Feature::Newcomers => self.newcomers(draw),
-            Feature::Failover => vec![self.failover(false, draw)],
-            Feature::Force => vec![self.failover(true, draw)],
-            Feature::Abort => {
+            SwarmFaultKind::Fault(kind) => vec![self.fault(kind, draw)],
+            SwarmFaultKind::Partition => vec![self.partition(draw)],
+            SwarmFaultKind::Newcomers => self.newcomers(draw),
+            SwarmFaultKind::Failover => vec![self.failover(false, draw)],
+            SwarmFaultKind::Force => vec![self.failover(true, draw)],
+            SwarmFaultKind::Abort => {
                 let old = self.scene.about[0].unwrap_or_else(|| self.shard(draw).0);
                 vec![self.run(old, "FAILOVER ABORT")]
             }
-            Feature::ReplicaOf if draw.once_in(3) => here("REPLICAOF NO ONE"),
-            Feature::ReplicaOf => here(&format!("REPLICAOF {}", self.address(self.other))),
-            Feature::SwitchOver => self.switch_over(draw),
-            Feature::Takeover => self.takeover(draw),
-            Feature::Resharding => self.resharding(draw),
-            Feature::Membership => self.membership(draw),
-            Feature::ClientPause => {
+            SwarmFaultKind::ReplicaOf if draw.once_in(3) => here("REPLICAOF NO ONE"),
+            SwarmFaultKind::ReplicaOf => here(&format!("REPLICAOF {}", self.address(self.other))),
+            SwarmFaultKind::SwitchOver => self.switch_over(draw),
+            SwarmFaultKind::Takeover => self.takeover(draw),
+            SwarmFaultKind::Resharding => self.resharding(draw),
+            SwarmFaultKind::Membership => self.membership(draw),
+            SwarmFaultKind::ClientPause => {
                 // The pause may outlast all faults, as when an operator forgets to lift it.
                 let ms = 2 * self.length(draw) / 1_000_000;
                 let mode = draw.one_of(&["WRITE", "ALL"]);
                 here(&format!("CLIENT PAUSE {ms} {mode}"))
             }
-            Feature::ClientKill => {
+            SwarmFaultKind::ClientKill => {
                 let kind = draw.one_of(&["normal", "pubsub", "replica"]);
                 here(&format!("CLIENT KILL TYPE {kind}"))
             }
-            Feature::ConfigSet => self.config_set(draw),
-            Feature::Shutdown => self.shutdown(draw),
-            Feature::SentinelFault => {
+            SwarmFaultKind::ConfigSet => self.config_set(draw),
+            SwarmFaultKind::Shutdown => self.shutdown(draw),
+            SwarmFaultKind::SentinelFault => {
                 let who = if draw.once_in(2) {
                     "sentinel/leader".to_owned()
                 } else {
@@ -76,7 +76,7 @@ impl InjectionSite<'_> {
                 let action = fault_of(kind, &who, Default::default(), draw);
                 vec![InjectedAction::new(action).lasting(self.length(draw))]
             }
-            Feature::SentinelFailover => {
+            SwarmFaultKind::SentinelFailover => {
                 let sentinels = self.plan.sentinel.as_ref();
                 let can = sentinels.is_some_and(|all| all.config.release.coordinates());
                 let how = if can && draw.once_in(2) {
@@ -86,7 +86,9 @@ impl InjectionSite<'_> {
                 };
                 vec![InjectedAction::new(json!({"sentinel": {"failover": how}}))]
             }
-            Feature::SentinelReset => vec![commands(&self.sentinel(draw), &["SENTINEL RESET *"])],
+            SwarmFaultKind::SentinelReset => {
+                vec![commands(&self.sentinel(draw), &["SENTINEL RESET *"])]
+            }
         }
     }
 

@@ -5,7 +5,7 @@ use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::valkey::{FailoverState, NodeId};
 use serde_json::{Value, json};
 
-use super::Scene;
+use super::StableRoleInterval;
 use crate::draw::Draw;
 
 /// The Sentinel events that mark a decision.
@@ -85,7 +85,12 @@ impl InjectionStart {
 
     /// Returns a start within `scene`, and before `end` if possible: at its beginning, at a random
     /// time, or shortly before its end. A short scene is always hit at its beginning.
-    pub(super) fn within(plan: &Plan, scene: &Scene, end: u64, draw: &mut Draw) -> InjectionStart {
+    pub(super) fn within(
+        plan: &Plan,
+        scene: &StableRoleInterval,
+        end: u64,
+        draw: &mut Draw,
+    ) -> InjectionStart {
         const MILLISECOND: u64 = 1_000_000;
         let from = scene.from.nanos();
         let millis = scene.until.nanos().min(end).saturating_sub(from) / MILLISECOND;

@@ -8,7 +8,9 @@ use rebound_sim::scenario::{Plan, StepTiming, Trigger, load, parse};
 use rebound_sim::valkey::NodeId;
 use serde_json::json;
 
-use super::{Feature, InjectionTiming, Injector, Scene, TargetSide};
+use super::{
+    FaultInjector, InjectionTargetNode, InjectionTiming, StableRoleInterval, SwarmFaultKind,
+};
 use crate::Draw;
 
 const AIMS: [InjectionTiming; 2] = [InjectionTiming::Anywhere, InjectionTiming::Moments];
@@ -39,30 +41,38 @@ fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
 fn injections_keep_the_scenario_valid() {
     let mut features = BTreeSet::new();
     for (seed, own) in (0..).zip(plans()) {
-        let swarm = Injector::new(&own, 4);
+        let swarm = FaultInjector::new(&own, 4);
         let draw = &mut Draw::of(seed, "test");
         for aim in AIMS {
             plan(&swarm.scenario(&swarm.blind(aim, draw)));
         }
-        let late = Scene {
+        let late = StableRoleInterval {
             from: own.limits.heal_at,
             occasion: StepTiming::When {
                 trigger: Trigger::Promoted(NodeId(0)),
                 not_before: own.limits.heal_at,
             },
-            ..Scene::opening(&own)
+            ..StableRoleInterval::opening(&own)
         };
-        let scenes = [Scene::opening(&own), late];
+        let scenes = [StableRoleInterval::opening(&own), late];
         for feature in swarm.features() {
             let scene = draw.entry(&scenes);
-            let injection = swarm.aimed((*feature, *draw.entry(&TargetSide::BOTH)), scene, draw);
+            let injection = swarm.aimed(
+                (*feature, *draw.entry(&InjectionTargetNode::BOTH)),
+                scene,
+                draw,
+            );
             let mut added = swarm.companion_injections(&injection, scene, true, draw);
             added.push(injection);
             plan(&swarm.scenario(&added));
             features.insert(*feature);
         }
     }
-    assert_eq!(features.len(), Feature::all().count(), "{features:?}");
+    assert_eq!(
+        features.len(),
+        SwarmFaultKind::all().count(),
+        "{features:?}"
+    );
 }
 
 /// Returns two nodes with their own ports, and a group whose name collides with a newcomer's.
@@ -74,10 +84,10 @@ fn pair(clients: u32) -> Arc<Plan> {
     }))
 }
 
-fn with(own: &Arc<Plan>, feature: Feature, scene: &Scene) -> serde_json::Value {
-    let swarm = Injector::new(own, 1);
+fn with(own: &Arc<Plan>, feature: SwarmFaultKind, scene: &StableRoleInterval) -> serde_json::Value {
+    let swarm = FaultInjector::new(own, 1);
     swarm.scenario(&[swarm.aimed(
-        (feature, TargetSide::First),
+        (feature, InjectionTargetNode::First),
         scene,
         &mut Draw::of(0, "test"),
     )])
@@ -86,11 +96,11 @@ fn with(own: &Arc<Plan>, feature: Feature, scene: &Scene) -> serde_json::Value {
 #[test]
 fn a_failover_targets_the_current_primary() {
     let own = pair(1);
-    let swapped = Scene {
+    let swapped = StableRoleInterval {
         primaries: vec![Some(NodeId(1)), None],
-        ..Scene::opening(&own)
+        ..StableRoleInterval::opening(&own)
     };
-    let command = &with(&own, Feature::Force, &swapped)["timeline"][0]["do"]["command"];
+    let command = &with(&own, SwarmFaultKind::Force, &swapped)["timeline"][0]["do"]["command"];
     assert_eq!(command["node"], "b");
     assert!(command.to_string().contains("FAILOVER TO a 7000 FORCE"));
 }
@@ -98,13 +108,17 @@ fn a_failover_targets_the_current_primary() {
 #[test]
 fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
     let own = pair(1);
-    let more = plan(&with(&own, Feature::Newcomers, &Scene::opening(&own)));
+    let more = plan(&with(
+        &own,
+        SwarmFaultKind::Newcomers,
+        &StableRoleInterval::opening(&own),
+    ));
     assert_eq!(more.groups[1].name, "newcomer-2");
     assert_eq!(more.groups[1].policy, own.groups[0].policy);
     let may_come = |own| {
-        Injector::new(own, 1)
+        FaultInjector::new(own, 1)
             .features()
-            .contains(&Feature::Newcomers)
+            .contains(&SwarmFaultKind::Newcomers)
     };
     assert!(may_come(&own));
     assert!(!may_come(&pair(100_000)));

@@ -18,7 +18,8 @@ use rebound_engine::Time;
 #[doc(hidden)]
 pub use crate::compat::single::*;
 use crate::search::{
-    LinearizationSearch, OpenOperations, SearchState, Specification, Undecided, boundaries,
+    LinearizationSearch, OpenOperations, SearchLimitReached, SearchState, SequentialSpecification,
+    boundaries,
 };
 
 /// The limit on successor states that the completion of one operation may generate.
@@ -134,12 +135,15 @@ pub fn first_violation(all: &[Operation]) -> usize {
 /// # Errors
 /// If more than [`MAX_OPEN`](crate::MAX_OPEN) operations are open at once, or one takes more than
 /// [`MAX_STEPS`] to linearize.
-pub fn is_linearizable(history: &[Operation]) -> Result<bool, Undecided> {
+pub fn is_linearizable(history: &[Operation]) -> Result<bool, SearchLimitReached> {
     is_linearizable_within(history, MAX_STEPS)
 }
 
 /// Like [`is_linearizable`], with a given step limit.
-fn is_linearizable_within(history: &[Operation], max_steps: u32) -> Result<bool, Undecided> {
+fn is_linearizable_within(
+    history: &[Operation],
+    max_steps: u32,
+) -> Result<bool, SearchLimitReached> {
     let spans = history.iter().map(|one| (one.invoked, one.returned));
     let violation =
         LinearizationSearch::new(RegisterSpec::new(history), max_steps).run(&boundaries(spans))?;
@@ -220,7 +224,7 @@ impl<'a> RegisterSpec<'a> {
     }
 }
 
-impl Specification for RegisterSpec<'_> {
+impl SequentialSpecification for RegisterSpec<'_> {
     type Contents = RegisterValue;
     type Spent = ();
 

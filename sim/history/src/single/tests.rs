@@ -27,7 +27,7 @@ fn get(value: Option<u32>, from: u64, prefix_until: u64) -> Operation {
     operation(from, Some(prefix_until), Action::Read(value))
 }
 
-fn verdict(history: &[Operation]) -> Result<bool, Undecided> {
+fn verdict(history: &[Operation]) -> Result<bool, SearchLimitReached> {
     let prepared: Vec<Operation> = prepare(history).into_iter().map(|(_, one)| one).collect();
     is_linearizable(&prepared)
 }
@@ -110,7 +110,7 @@ fn many_writes_at_one_time_are_no_trouble() {
 #[test]
 fn a_history_beyond_the_limits_is_undecided() {
     let many: Vec<Operation> = (0..129).map(|write| set(write, 0, 100)).collect();
-    assert_eq!(verdict(&many), Err(Undecided::TooManyOpen(129)));
+    assert_eq!(verdict(&many), Err(SearchLimitReached::TooManyOpen(129)));
     let late = [
         set(0, 0, 100),
         set(1, 0, 100),
@@ -120,7 +120,7 @@ fn a_history_beyond_the_limits_is_undecided() {
     ];
     assert!(matches!(
         is_linearizable_within(&late, 1),
-        Err(Undecided::TooLong(_))
+        Err(SearchLimitReached::TooLong(_))
     ));
     assert_eq!(is_linearizable(&late), Ok(false));
 }

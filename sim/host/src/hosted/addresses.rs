@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use rebound_net::HostId;
-use rebound_sim::real::{Destination, simulated_ip};
+use rebound_sim::real::{ConnectDestination, simulated_ip};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::sentinel::InstanceId;
@@ -74,17 +74,17 @@ pub(super) fn process_named(plan: &Plan, host: &str) -> Option<InstanceId> {
 }
 
 /// Returns what listens at `to`, and whether it is a cluster bus port.
-pub(super) fn destination(plan: &Plan, to: SocketAddrV4) -> Option<(Destination, bool)> {
+pub(super) fn destination(plan: &Plan, to: SocketAddrV4) -> Option<(ConnectDestination, bool)> {
     let addr = addr_of(plan, *to.ip())?;
     let (node, port) = (plan.addresses.node(addr), plan.addresses.entry(addr).port);
     if to.port() == bus_port(port) && plan.cluster.is_some() {
-        return Some((Destination::Host(plan.bus_host(node?)), true));
+        return Some((ConnectDestination::Host(plan.bus_host(node?)), true));
     }
     let sentinel = plan
         .sentinel_listening(addr)
         .map(|id| plan.sentinel_host(id));
     let host = node.map(|node| plan.node_host(node)).or(sentinel);
-    let destination = host.map_or(Destination::Name(addr), Destination::Host);
+    let destination = host.map_or(ConnectDestination::Name(addr), ConnectDestination::Host);
     (to.port() == port).then_some((destination, false))
 }
 
@@ -141,11 +141,11 @@ mod tests {
         let to = |address: &str| destination(&plan, address.parse().unwrap());
         assert_eq!(
             to("192.0.2.2:6379"),
-            Some((Destination::Host(HostId(1)), false))
+            Some((ConnectDestination::Host(HostId(1)), false))
         );
         assert_eq!(
             to("192.0.2.2:16379"),
-            Some((Destination::Host(HostId(3)), true))
+            Some((ConnectDestination::Host(HostId(3)), true))
         );
         assert_eq!(to("192.0.2.2:80"), None);
         assert_eq!(to("192.0.2.3:6379"), None);

@@ -3,16 +3,16 @@
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 
-use crate::kernel::{FileId, Files};
+use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
-use crate::resp::{Decoder, encode};
+use crate::resp::{RespDecoder, encode};
 
 /// A pipelined loopback connection that reopens itself on demand. `T` says what a reply is for.
 pub(super) struct AdminConnection<T> {
     port: u16,
     password: Option<String>,
     socket: Option<FileId>,
-    decoder: Decoder,
+    decoder: RespDecoder,
     unsent: Vec<u8>,
     /// The purpose of each outstanding reply. `None` is the reply to `AUTH`.
     awaited: VecDeque<Option<T>>,
@@ -24,7 +24,7 @@ impl<T> AdminConnection<T> {
             port,
             password,
             socket: None,
-            decoder: Decoder::default(),
+            decoder: RespDecoder::default(),
             unsent: Vec::new(),
             awaited: VecDeque::new(),
         }
@@ -46,7 +46,7 @@ impl<T> AdminConnection<T> {
     }
 
     /// Delivers the queued commands, unless the server is not listening yet.
-    pub(super) fn flush(&mut self, files: &mut Files) {
+    pub(super) fn flush(&mut self, files: &mut OpenFileTable) {
         if self.unsent.is_empty() {
             return;
         }

@@ -7,22 +7,25 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
-use rebound_engine::{Chooser, Duration, Time};
-use rebound_sim::real::{Launcher, ServerBuild, ServerError, Servers};
+use rebound_engine::{Duration, RandomChooser, Time};
+use rebound_sim::real::{RealServerProcesses, ServerBuild, ServerError, ServerLauncher};
 use rebound_sim::scenario::{Plan, shell_word, truncate};
 use xxhash_rust::xxh3::Xxh3;
 
-use super::deployment::Deployment;
+use super::deployment::RealServerDeployment;
 use super::directory::{RunDirectory, unwritable};
-use crate::kernel::{Boot, FileId, Files, KernelError, KernelOutput, Machine, ProcessExit};
-use crate::{Breakpoint, Selection};
+use crate::kernel::{
+    EmulatedMachine, FileId, KernelError, KernelOutput, MachineBootOptions, OpenFileTable,
+    ProcessExit,
+};
+use crate::{DebuggerBreakpoint, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
 pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
 
 /// A program that has proved to be a server.
 #[derive(Debug)]
-pub(super) struct Binary {
+pub(super) struct VerifiedServerBinary {
     /// The program as the user named it.
     pub(super) given: PathBuf,
     /// The same as an absolute path.
@@ -101,9 +104,9 @@ fn not_a_server(output: &str) -> String {
 const NOT_LOADED: &str = "cannot load Rebound's library; it must be dynamically linked against \
     glibc and export its symbols (-rdynamic), as a default build does";
 
-impl Binary {
+impl VerifiedServerBinary {
     /// Runs `--version` under the simulated kernel.
-    fn probe(given: &Path) -> Result<Binary, ServerError> {
+    fn probe(given: &Path) -> Result<VerifiedServerBinary, ServerError> {
         let problem = |why: String| {
             ServerError::new(format!("--server {}: the program {why}", given.display()))
         };
@@ -125,12 +128,12 @@ impl Binary {
             }
             problem(error.to_string())
         };
-        let mut machine = Machine::boot(Boot {
+        let mut machine = EmulatedMachine::boot(MachineBootOptions {
             program: &program,
             arguments: &["--version"],
             directory: directory.path(),
             seed: 0,
-            files: Files::new(Ipv4Addr::UNSPECIFIED, FileId(0)),
+            files: OpenFileTable::new(Ipv4Addr::UNSPECIFIED, FileId(0)),
             watch_files: false,
         })
         .map_err(failed)?;
@@ -160,7 +163,7 @@ impl Binary {
         (build.product, build.version) = (product.to_owned(), version.to_owned());
         build.hash =
             hash(&executable).map_err(|error| problem(format!("cannot be read: {error}")))?;
-        let binary = Binary {
+        let binary = VerifiedServerBinary {
             given: given.to_owned(),
             program,
             build,
@@ -191,18 +194,18 @@ impl Binary {
     }
 }
 
-/// A [`Selection`] whose programs have been probed.
+/// A [`ServerBinarySelection`] whose programs have been probed.
 #[derive(Clone, Debug)]
 pub(crate) struct ProbedBinaries {
-    pub(super) default: Arc<Binary>,
-    pub(super) overrides: Vec<(String, Arc<Binary>)>,
+    pub(super) default: Arc<VerifiedServerBinary>,
+    pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
     pub(super) logs: Option<PathBuf>,
-    breakpoint: Arc<Mutex<Option<Breakpoint>>>,
+    breakpoint: Arc<Mutex<Option<DebuggerBreakpoint>>>,
 }
 
 impl ProbedBinaries {
-    pub(crate) fn probe(selection: Selection) -> Result<ProbedBinaries, ServerError> {
-        let default = Arc::new(Binary::probe(&selection.default)?);
+    pub(crate) fn probe(selection: ServerBinarySelection) -> Result<ProbedBinaries, ServerError> {
+        let default = Arc::new(VerifiedServerBinary::probe(&selection.default)?);
         if !default.fixed_addresses {
             (selection.warn)(
                 "this system does not let Rebound turn off address randomization (Docker's default \
@@ -211,7 +214,7 @@ impl ProbedBinaries {
             );
         }
         let overrides = (selection.overrides.into_iter())
-            .map(|(name, program)| Ok((name, Arc::new(Binary::probe(&program)?))))
+            .map(|(name, program)| Ok((name, Arc::new(VerifiedServerBinary::probe(&program)?))))
             .collect::<Result<_, ServerError>>()?;
         Ok(ProbedBinaries {
             default,
@@ -222,14 +225,14 @@ impl ProbedBinaries {
     }
 
     /// Returns the binary for the node or Sentinel called `name`.
-    pub(super) fn for_process(&self, name: &str) -> Arc<Binary> {
+    pub(super) fn for_process(&self, name: &str) -> Arc<VerifiedServerBinary> {
         let named = |name: &str| self.overrides.iter().rev().find(|(other, _)| other == name);
         let found = named(name).or_else(|| named(name.split_once('/')?.0));
         Arc::clone(found.map_or(&self.default, |(_, binary)| binary))
     }
 
     /// Returns the breakpoint, unless an earlier run has taken it.
-    pub(super) fn take_breakpoint(&self) -> Option<Breakpoint> {
+    pub(super) fn take_breakpoint(&self) -> Option<DebuggerBreakpoint> {
         self.breakpoint
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -251,7 +254,7 @@ impl rebound_sim::valkey::Binaries for ProbedBinaries {
     }
 
     fn options(&self) -> String {
-        let option = |prefix: &str, binary: &Binary| {
+        let option = |prefix: &str, binary: &VerifiedServerBinary| {
             let path = binary.given.display().to_string();
             // Without a directory in front, such a path would be read as an option or as NODE=PATH.
             let ambiguous = path.starts_with('-')
@@ -278,9 +281,13 @@ impl rebound_sim::valkey::Binaries for ProbedBinaries {
     }
 }
 
-impl Launcher for ProbedBinaries {
-    fn prepare(&self, plan: &Arc<Plan>, chooser: &mut Chooser) -> Box<dyn Servers> {
-        Box::new(Deployment::new(self.clone(), plan, chooser))
+impl ServerLauncher for ProbedBinaries {
+    fn prepare(
+        &self,
+        plan: &Arc<Plan>,
+        chooser: &mut RandomChooser,
+    ) -> Box<dyn RealServerProcesses> {
+        Box::new(RealServerDeployment::new(self.clone(), plan, chooser))
     }
 }
 

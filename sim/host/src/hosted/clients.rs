@@ -12,16 +12,17 @@ use rebound_sim::scenario::request::{request, value};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    Command, CommandKind, ErrorKind, Execution, Gate, GateVerdict, Message, MessageId, NodeId,
-    RedirectKind, ReplOp, ReplicationStatus, Reply, Request, Role, Script, ServerEvent, Tag, Value,
+    Command, CommandKind, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, RedirectKind,
+    ReplOp, ReplicationStatus, Reply, Request, RequestTag, Role, Script, ServerEvent, Value,
+    WriteResult,
 };
 
 use super::addresses;
-use super::deployment::Deployment;
+use super::deployment::RealServerDeployment;
 use super::server::owner;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer, topology, write_of};
-use crate::resp::{Decoder, encode};
+use crate::resp::{RespDecoder, encode};
 
 /// A request that awaits its reply.
 #[derive(Copy, Clone, Debug)]
@@ -37,7 +38,7 @@ pub(super) struct RespConnection {
     client: HostId,
     /// The number by which real clients know the connection.
     slot: ConnSlot,
-    decoder: Decoder,
+    decoder: RespDecoder,
     /// `None` stands for the `AUTH` that Rebound sends for the client.
     pending: VecDeque<Option<PendingRequest>>,
     /// The writes of the open transaction.
@@ -53,7 +54,7 @@ impl RespConnection {
         RespConnection {
             client,
             slot,
-            decoder: Decoder::default(),
+            decoder: RespDecoder::default(),
             pending: authenticates.then_some(None).into_iter().collect(),
             queued: Vec::new(),
             unread: 0,
@@ -227,7 +228,7 @@ fn verdict(reply: Reply) -> GateVerdict {
 
 /// The decoded replies that a server wrote to its clients during one turn.
 #[derive(Default)]
-pub(super) struct TurnReplies {
+pub(super) struct EventLoopReplies {
     /// The server's state before and after the turn.
     pub(super) beliefs: [ReplicationStatus; 2],
     pub(super) notes: Vec<ServerEvent>,
@@ -236,7 +237,7 @@ pub(super) struct TurnReplies {
     pub(super) released: u32,
 }
 
-impl TurnReplies {
+impl EventLoopReplies {
     /// Returns the server's state when it made a reply. A node that was promoted in this turn can
     /// have refused a command only before that.
     fn belief(&self, refused: bool) -> ReplicationStatus {
@@ -246,7 +247,7 @@ impl TurnReplies {
     }
 }
 
-impl Deployment {
+impl RealServerDeployment {
     /// Encodes a client's request that has arrived at a server.
     pub(super) fn client_request(
         &mut self,
@@ -282,7 +283,7 @@ impl Deployment {
         &mut self,
         socket: FileId,
         bytes: &[u8],
-        replies: &mut TurnReplies,
+        replies: &mut EventLoopReplies,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         let Some(mut connection) = self.clients.remove(&socket) else {
@@ -295,7 +296,7 @@ impl Deployment {
         }
         while let Some(frame) = connection.decoder.next_frame()? {
             let (tag, reply) = match pushed(&self.plan, &frame, context) {
-                Some(Some(message)) => (Tag::PUSHED, message),
+                Some(Some(message)) => (RequestTag::PUSHED, message),
                 Some(None) => continue,
                 None => match connection.pending.pop_front() {
                     Some(Some(pending)) => {
@@ -330,7 +331,7 @@ impl Deployment {
         socket: FileId,
         connection: &RespConnection,
         bytes: &[u8],
-        replies: &mut TurnReplies,
+        replies: &mut EventLoopReplies,
         context: &mut Context<'_>,
     ) {
         let belief = replies.belief(true);
@@ -361,7 +362,7 @@ impl Deployment {
             replies
                 .notes
                 .extend(request.map(|request| connection.gate(request, verdict(reply), belief)));
-            let tag = request.map_or(Tag::PUSHED, |request| request.tag);
+            let tag = request.map_or(RequestTag::PUSHED, |request| request.tag);
             let message = Message::Reply { tag, reply };
             context
                 .effects
@@ -376,7 +377,7 @@ impl Deployment {
         connection: &mut RespConnection,
         pending: PendingRequest,
         frame: &Resp,
-        replies: &mut TurnReplies,
+        replies: &mut EventLoopReplies,
         context: &mut Context<'_>,
     ) -> Result<Reply, String> {
         let command = pending.request.command;
@@ -435,10 +436,10 @@ impl Deployment {
         node: NodeId,
         peer: HostId,
         op: ReplOp,
-        replies: &mut TurnReplies,
+        replies: &mut EventLoopReplies,
     ) {
         self.writes.executed(now, op);
-        if let (Execution::Again { changed }, Some(write)) =
+        if let (WriteResult::Again { changed }, Some(write)) =
             (self.ledger.execute(node, op), op.write())
         {
             replies.notes.push(ServerEvent::Repeated {

@@ -8,7 +8,7 @@ use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{AddressBook, Config, NodeId, Persistence};
 
 use super::addresses::{self, bus_port};
-use super::binary::Binary;
+use super::binary::VerifiedServerBinary;
 use crate::config_files::{
     cluster_settings, millis, monitor_settings, node_settings, nodes_conf, sentinel_id,
 };
@@ -52,7 +52,7 @@ pub(super) fn padding_bytes(plan: &Plan) -> Option<u64> {
 pub(super) fn files(
     plan: &Plan,
     process: InstanceId,
-    binary: &Binary,
+    binary: &VerifiedServerBinary,
 ) -> Vec<(&'static str, String)> {
     let address = addresses::of_process(plan, process);
     let mut lines = vec![
@@ -95,7 +95,7 @@ pub(super) fn files(
     files
 }
 
-fn node_lines(plan: &Plan, node: NodeId, binary: &Binary) -> Vec<String> {
+fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<String> {
     let own = &plan.nodes[usize::from(node.0)];
     let config = Config {
         // The observer and the operator each hold a connection.

@@ -1,14 +1,16 @@
-//! All real processes of a run, behind the world's [`Servers`] interface.
+//! All real processes of a run, behind the world's [`RealServerProcesses`] interface.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::sync::Arc;
 
-use rebound_engine::{Chooser, Duration, Probability, StreamId, Time};
+use rebound_engine::{Duration, Probability, RandomChooser, StreamId, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client::ConnSlot;
-use rebound_sim::real::{Context, Effect, FinalState, Input, ServerError, Servers, SocketId};
+use rebound_sim::real::{
+    Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError, SocketId,
+};
 use rebound_sim::scenario::request::request;
 use rebound_sim::scenario::{MONITORED, Plan, no_such};
 use rebound_sim::sentinel::{FailoverMode, InstanceId, SentinelCommand};
@@ -23,32 +25,32 @@ use super::directory::RunDirectory;
 use super::final_state::IssuedWrites;
 use super::ledger::WriteLedger;
 use super::links::PeerLink;
-use super::monitor::{NodeMonitor, TraceIds};
+use super::monitor::{NodeMonitor, SharedTraceIds};
 use super::server::{HostedServer, owner};
 use super::{addresses, config, warm_up};
-use crate::Breakpoint;
-use crate::kernel::{FileId, Files};
+use crate::DebuggerBreakpoint;
+use crate::kernel::{FileId, OpenFileTable};
 use crate::resp::encode;
 
 /// The probability that a delivery is split across two reads.
 const SPLIT_READ: Probability = Probability::per_million(10_000);
 
 /// The operating system resources of one run.
-struct Resources {
+struct RunOsResources {
     seed: u64,
     directory: RunDirectory,
     _processor: Option<CpuPin>,
 }
 
 /// The servers of one scenario, for one run after another.
-pub(super) struct Deployment {
+pub(super) struct RealServerDeployment {
     pub(super) plan: Arc<Plan>,
     binaries: ProbedBinaries,
     /// The nodes, then the Sentinels.
     pub(super) servers: Vec<HostedServer>,
     pub(super) links: BTreeMap<FileId, PeerLink>,
     pub(super) clients: BTreeMap<FileId, RespConnection>,
-    pub(super) ids: TraceIds,
+    pub(super) ids: SharedTraceIds,
     pub(super) ledger: WriteLedger,
     pub(super) writes: IssuedWrites,
     /// The number of the last message that a client has published.
@@ -60,17 +62,17 @@ pub(super) struct Deployment {
     pub(super) origin: Duration,
     /// True if the warm-up is over.
     pub(super) in_run: bool,
-    breakpoint: Option<Breakpoint>,
+    breakpoint: Option<DebuggerBreakpoint>,
     debugged: bool,
-    resources: Option<Resources>,
+    resources: Option<RunOsResources>,
 }
 
-impl Deployment {
+impl RealServerDeployment {
     pub(super) fn new(
         binaries: ProbedBinaries,
         plan: &Arc<Plan>,
-        chooser: &mut Chooser,
-    ) -> Deployment {
+        chooser: &mut RandomChooser,
+    ) -> RealServerDeployment {
         let nodes = plan
             .addresses
             .nodes()
@@ -80,13 +82,13 @@ impl Deployment {
             let binary = binaries.for_process(&plan.names().party(party));
             HostedServer::new(plan, index, party, binary, chooser)
         });
-        Deployment {
+        RealServerDeployment {
             servers: servers.collect(),
             plan: Arc::clone(plan),
             binaries,
             links: BTreeMap::new(),
             clients: BTreeMap::new(),
-            ids: TraceIds::default(),
+            ids: SharedTraceIds::default(),
             ledger: WriteLedger::default(),
             writes: IssuedWrites::default(),
             messages: 0,
@@ -128,7 +130,7 @@ impl Deployment {
     pub(super) fn with_files<T: Default>(
         &mut self,
         file: FileId,
-        change: impl FnOnce(&mut Files) -> T,
+        change: impl FnOnce(&mut OpenFileTable) -> T,
     ) -> T {
         let process = self.servers[owner(file)].process.as_mut();
         process
@@ -271,21 +273,21 @@ impl Deployment {
     }
 }
 
-impl Drop for Deployment {
+impl Drop for RealServerDeployment {
     fn drop(&mut self) {
         // A run is unfinished here only if it has failed, and that error has been reported.
         let _ = self.end();
     }
 }
 
-impl Servers for Deployment {
+impl RealServerProcesses for RealServerDeployment {
     fn begin(&mut self, seed: u64, context: &mut Context<'_>) -> Result<(), ServerError> {
         self.end()?;
         self.check_plan()?;
         self.servers.iter_mut().for_each(HostedServer::reset);
         self.links.clear();
         self.clients.clear();
-        self.ids = TraceIds::new(&self.plan);
+        self.ids = SharedTraceIds::new(&self.plan);
         self.ledger = WriteLedger::new(
             self.plan.nodes.len(),
             config::padding_bytes(&self.plan).map_or(0, |_| 1),
@@ -302,7 +304,7 @@ impl Servers for Deployment {
             + context
                 .chooser
                 .between(self.stream, "clock", Duration::ZERO, Duration::secs(1));
-        self.resources = Some(Resources {
+        self.resources = Some(RunOsResources {
             seed,
             directory: RunDirectory::create()?,
             _processor: CpuPin::to_idlest_processor(),
@@ -313,7 +315,7 @@ impl Servers for Deployment {
         (self.origin, self.in_run) = (context.now.since(Time::ZERO), true);
         self.detach_links();
         // The trace numbers replication IDs by their primaries, and forgets those of the warm-up.
-        self.ids = TraceIds::new(&self.plan);
+        self.ids = SharedTraceIds::new(&self.plan);
         for server in &mut self.servers {
             server.log += "--- The scenario starts here. ---\n";
             if let (InstanceId::Node(node), Some(process)) = (server.party, &server.process)
@@ -399,7 +401,7 @@ impl Servers for Deployment {
         let index = self.index(addresses::process_at(&self.plan, host)?);
         let (_, port) = self.hosts(index).find(|(own, _)| *own == host)?;
         let from = addresses::of_host(&self.plan, peer);
-        let open = |deployment: &mut Deployment| {
+        let open = |deployment: &mut RealServerDeployment| {
             deployment.servers[index]
                 .process
                 .as_mut()?
@@ -463,7 +465,7 @@ impl Servers for Deployment {
             .for_each(|socket| self.drop_link(socket));
     }
 
-    fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalState>, ServerError> {
+    fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError> {
         self.stop_if_due(context.now);
         let finals = self.inspect(context)?;
         self.end()?;

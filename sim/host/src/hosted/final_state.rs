@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
-use rebound_sim::real::{Context, FinalState, ServerError};
+use rebound_sim::real::{Context, FinalNodeState, ServerError};
 use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{CommandKind, NodeId, ReplOp, WriteId};
 
-use super::deployment::Deployment;
-use super::server::ObserverQuery;
+use super::deployment::RealServerDeployment;
+use super::server::StatusQueryKind;
 use crate::reply::{Resp, write_of};
 
 #[derive(Copy, Clone, Debug, Default)]
@@ -68,12 +68,12 @@ impl IssuedWrites {
     }
 }
 
-impl Deployment {
+impl RealServerDeployment {
     /// Returns each node's final state.
     pub(super) fn inspect(
         &mut self,
         context: &mut Context<'_>,
-    ) -> Result<Vec<FinalState>, ServerError> {
+    ) -> Result<Vec<FinalNodeState>, ServerError> {
         let removes = [
             CommandKind::Del,
             CommandKind::FlushAll,
@@ -98,7 +98,9 @@ impl Deployment {
             process.replies.clear();
             for number in keys.iter().filter(|_| process.monitor.is_primary()) {
                 let name = key(*number, self.plan.cluster.as_ref());
-                process.observer.send(&["GET", &name], ObserverQuery::Other);
+                process
+                    .observer
+                    .send(&["GET", &name], StatusQueryKind::Other);
             }
             // A paused server does not answer, and then nothing is known to be lost.
             for _ in 0..keys.len() / 100 + 10 {
@@ -131,7 +133,7 @@ impl Deployment {
             .map(NodeId)
             .zip(are_primaries)
             .map(|(node, is_primary)| {
-                let mut state = FinalState::default();
+                let mut state = FinalNodeState::default();
                 (state.data, state.dropped) =
                     self.ledger.close(node, |op| !is_primary || survives(op));
                 state.is_primary = is_primary;

@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::valkey::{
-    AddressBook, Dataset, DropCause, DroppedWrites, Execution, NodeId, ReplOp, Role,
+    AddressBook, Dataset, DropCause, DroppedWrites, NodeId, ReplOp, Role, WriteResult,
 };
 
 use super::status::NodeStatus;
 
 #[derive(Copy, Clone, Debug)]
-struct LedgerEntry {
+struct WriteLedgerEntry {
     /// A node in this history has the write if its offset is at least this.
     offset: u64,
     op: ReplOp,
@@ -30,7 +30,7 @@ struct StreamPosition {
 }
 
 #[derive(Debug, Default)]
-struct NodeLedger {
+struct NodeWriteLedger {
     position: StreamPosition,
     /// The data at `position`, if the node is the one that appends to that history.
     own_data: Option<Dataset>,
@@ -46,9 +46,9 @@ struct NodeLedger {
 #[derive(Debug, Default)]
 pub(super) struct WriteLedger {
     /// The first history is empty and stays so.
-    histories: Vec<Vec<LedgerEntry>>,
+    histories: Vec<Vec<WriteLedgerEntry>>,
     by_replid: BTreeMap<String, usize>,
-    accounts: Vec<NodeLedger>,
+    accounts: Vec<NodeWriteLedger>,
     /// The keys that a node has before any client writes.
     initial_keys: u64,
 }
@@ -58,14 +58,14 @@ impl WriteLedger {
         WriteLedger {
             histories: vec![Vec::new()],
             by_replid: BTreeMap::new(),
-            accounts: std::iter::repeat_with(NodeLedger::default)
+            accounts: std::iter::repeat_with(NodeWriteLedger::default)
                 .take(nodes)
                 .collect(),
             initial_keys,
         }
     }
 
-    fn account(&mut self, node: NodeId) -> &mut NodeLedger {
+    fn account(&mut self, node: NodeId) -> &mut NodeWriteLedger {
         &mut self.accounts[usize::from(node.0)]
     }
 
@@ -109,7 +109,7 @@ impl WriteLedger {
     }
 
     /// Records a write that a node has executed, and returns whether its data already had it.
-    pub(super) fn execute(&mut self, node: NodeId, op: ReplOp) -> Execution {
+    pub(super) fn execute(&mut self, node: NodeId, op: ReplOp) -> WriteResult {
         if self.account(node).own_data.is_none() {
             // A writable replica.
             self.branch(node, true);
@@ -120,13 +120,13 @@ impl WriteLedger {
             .last()
             .map_or(0, |last| last.offset)
             .max(account.offset + 1);
-        history.push(LedgerEntry { offset, op });
+        history.push(WriteLedgerEntry { offset, op });
         account.position.len += 1;
         let applied = account
             .own_data
             .as_mut()
             .and_then(|data| data.apply(op).ok());
-        applied.unwrap_or(Execution::First)
+        applied.unwrap_or(WriteResult::First)
     }
 
     /// Moves a replica forward by bytes that it has read from its primary since its last status.
@@ -237,7 +237,7 @@ mod tests {
             ledger.advance(OLD, 100 * u64::from(write));
             assert_eq!(
                 ledger.execute(OLD, ReplOp::Incr(0, WriteId(write))),
-                Execution::First
+                WriteResult::First
             );
         }
         ledger
@@ -277,8 +277,8 @@ mod tests {
             &status(Role::Primary, "b", 300, Some(("a", 300))),
         );
         let mut retry = |write| ledger.execute(NEW, ReplOp::Incr(0, WriteId(write)));
-        assert_eq!(retry(2), Execution::Again { changed: true });
-        assert_eq!(retry(3), Execution::First);
+        assert_eq!(retry(2), WriteResult::Again { changed: true });
+        assert_eq!(retry(3), WriteResult::First);
     }
 
     #[test]

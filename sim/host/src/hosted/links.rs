@@ -8,16 +8,16 @@ use std::net::SocketAddrV4;
 
 use rebound_engine::Duration;
 use rebound_net::HostId;
-use rebound_sim::real::{Destination, Effect};
+use rebound_sim::real::{ConnectDestination, Effect};
 use rebound_sim::scenario::{Trigger, TriggerMessage};
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{Command, FailoverState, Message, NodeId, Reply, Request, Tag};
+use rebound_sim::valkey::{Command, FailoverState, Message, NodeId, Reply, Request, RequestTag};
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::addresses;
-use super::deployment::Deployment;
-use super::monitor::TraceIds;
+use super::deployment::RealServerDeployment;
+use super::monitor::SharedTraceIds;
 use super::server::owner;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -47,11 +47,11 @@ pub(super) struct PeerLink {
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
-fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut TraceIds) -> Option<Message> {
+fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut SharedTraceIds) -> Option<Message> {
     // A replica's pipelined `REPLCONF`s, and a backlog behind `+CONTINUE`, count as the first part.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
     let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
-    let tag = Tag::own(0);
+    let tag = RequestTag::own(0);
     if lines[0].starts_with('*') {
         let count = lines[0][1..].parse().ok()?;
         let words: Vec<&str> = lines.into_iter().skip(2).step_by(2).take(count).collect();
@@ -115,7 +115,7 @@ impl PeerLink {
     }
 }
 
-impl Deployment {
+impl RealServerDeployment {
     /// Handles a server's `connect`.
     pub(super) fn dial(
         &mut self,
@@ -154,7 +154,7 @@ impl Deployment {
         &mut self,
         initiator: FileId,
         host: HostId,
-        open: impl FnOnce(&mut Deployment) -> Option<FileId>,
+        open: impl FnOnce(&mut RealServerDeployment) -> Option<FileId>,
     ) -> Option<FileId> {
         let PeerLink {
             peer, in_handshake, ..
@@ -189,7 +189,7 @@ impl Deployment {
             .filter(|(socket, _)| owner(**socket) == server)
         {
             if let (Some((from, nagle)), Some(target)) = (link.origin, link.target) {
-                let (socket, to) = (socket.0.into(), Destination::Host(target));
+                let (socket, to) = (socket.0.into(), ConnectDestination::Host(target));
                 effects.push(Effect::Dial {
                     socket,
                     from,
@@ -305,7 +305,7 @@ mod tests {
     #[test]
     fn the_failover_handshake_fires_its_triggers() {
         let (mut ids, mut link) = (
-            TraceIds::default(),
+            SharedTraceIds::default(),
             PeerLink {
                 in_handshake: true,
                 ..PeerLink::default()

@@ -6,7 +6,7 @@ use std::net::SocketAddrV4;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_engine::{Chooser, Duration, StreamId, StreamName};
+use rebound_engine::{Duration, RandomChooser, StreamId, StreamName};
 use rebound_sim::real::ServerError;
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
@@ -15,12 +15,12 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::addresses;
 use super::admin::AdminConnection;
-use super::binary::Binary;
+use super::binary::VerifiedServerBinary;
 use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
 use super::log::LogLine;
 use super::monitor::NodeMonitor;
-use crate::kernel::{Boot, FileId, Files, KernelError, Machine};
+use crate::kernel::{EmulatedMachine, FileId, KernelError, MachineBootOptions, OpenFileTable};
 use crate::reply::Resp;
 
 /// A file's ID has the index of its server above this many bits.
@@ -33,7 +33,7 @@ pub(super) fn owner(file: FileId) -> usize {
 
 /// The purpose of a command that the observer has sent.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum ObserverQuery {
+pub(super) enum StatusQueryKind {
     /// `ROLE`, for a primary's offset at the start of a turn.
     Offset,
     /// A part of the status. The last part completes it.
@@ -44,7 +44,7 @@ pub(super) enum ObserverQuery {
 
 /// The random streams of a server.
 #[derive(Copy, Clone)]
-pub(super) struct ServerStreams {
+pub(super) struct ServerRandomStreams {
     pub(super) boot: StreamId,
     pub(super) reads: StreamId,
     pub(super) disk: StreamId,
@@ -52,8 +52,8 @@ pub(super) struct ServerStreams {
 
 /// A running server, and the state that ends with it.
 pub(super) struct HostedProcess {
-    pub(super) machine: Machine,
-    pub(super) observer: AdminConnection<ObserverQuery>,
+    pub(super) machine: EmulatedMachine,
+    pub(super) observer: AdminConnection<StatusQueryKind>,
     pub(super) operator: AdminConnection<CommandKind>,
     pub(super) monitor: NodeMonitor,
     /// True if the status may have changed since the observer last asked for it.
@@ -76,10 +76,10 @@ pub(super) struct HostedServer {
     pub(super) party: InstanceId,
     pub(super) name: String,
     pub(super) address: SocketAddrV4,
-    pub(super) binary: Arc<Binary>,
+    pub(super) binary: Arc<VerifiedServerBinary>,
     /// The scenario's configuration of a node; the defaults for a Sentinel.
     pub(super) config: Config,
-    pub(super) streams: ServerStreams,
+    pub(super) streams: ServerRandomStreams,
     pub(super) process: Option<HostedProcess>,
     /// The offset of its wall clock from the other machines', in nanoseconds.
     pub(super) clock_error: i64,
@@ -97,12 +97,12 @@ impl HostedServer {
         plan: &Plan,
         index: usize,
         party: InstanceId,
-        binary: Arc<Binary>,
-        chooser: &mut Chooser,
+        binary: Arc<VerifiedServerBinary>,
+        chooser: &mut RandomChooser,
     ) -> HostedServer {
         let name = plan.names().party(party);
         let mut stream = |purpose| chooser.stream(StreamName::new("server", &name, purpose));
-        let streams = ServerStreams {
+        let streams = ServerRandomStreams {
             boot: stream("boot"),
             reads: stream("reads"),
             disk: stream("disk"),
@@ -167,7 +167,7 @@ impl HostedServer {
         &mut self,
         plan: &Plan,
         run: &Path,
-        chooser: &mut Chooser,
+        chooser: &mut RandomChooser,
     ) -> Result<(), ServerError> {
         if !self.binary.is_unchanged() {
             return Err(self
@@ -184,12 +184,12 @@ impl HostedServer {
             InstanceId::Node(_) => &[CONFIG_FILE],
             InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
         };
-        let machine = Machine::boot(Boot {
+        let machine = EmulatedMachine::boot(MachineBootOptions {
             program: &self.binary.program,
             arguments,
             directory: &directory,
             seed,
-            files: Files::new(*self.address.ip(), self.next_file),
+            files: OpenFileTable::new(*self.address.ip(), self.next_file),
             watch_files: config::padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
         })
         .map_err(|error| self.kernel_failure(&error))?;

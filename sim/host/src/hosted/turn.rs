@@ -7,19 +7,19 @@
 
 use rebound_engine::Duration;
 use rebound_sim::real::{Context, Effect, ServerError};
-use rebound_sim::scenario::{Condition, Plan, Trigger};
+use rebound_sim::scenario::{Plan, RealServerCondition, Trigger};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, ErrorKind, ProcessEvent, Reply, ServerEvent};
 
 use super::addresses;
-use super::clients::{TurnReplies, translate};
+use super::clients::{EventLoopReplies, translate};
 use super::config::SLOW_LOAD;
-use super::deployment::Deployment;
+use super::deployment::RealServerDeployment;
 use super::log::{self, LogLine};
-use super::server::{HostedProcess, ObserverQuery};
+use super::server::{HostedProcess, StatusQueryKind};
 use super::status::{self, NodeStatus};
-use crate::kernel::{Activity, FileId, KernelOutput, ProcessExit};
+use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerProcessActivity};
 use crate::reply::Resp;
 
 /// The most extra iterations in one turn. Opening the observer's connection takes one.
@@ -27,7 +27,7 @@ const OBSERVATIONS: usize = 4;
 
 /// The output of a turn that is handled only once the server's new state is known.
 #[derive(Default)]
-struct DeferredOutput {
+struct DeferredServerOutput {
     sockets: Vec<KernelOutput>,
     statuses: Vec<NodeStatus>,
     operator_replies: Vec<(CommandKind, Resp)>,
@@ -36,7 +36,11 @@ struct DeferredOutput {
     exit: Option<ProcessExit>,
 }
 
-fn meets(plan: &Plan, condition: &Condition, activity: Activity<'_>) -> bool {
+fn meets(
+    plan: &Plan,
+    condition: &RealServerCondition,
+    activity: ServerProcessActivity<'_>,
+) -> bool {
     // A temporary file counts when it is renamed, because a restart ignores it until then.
     let names = |file: &str, wanted: &str| {
         let is_temporary = ["temp", "tmp", ".conf."]
@@ -45,17 +49,19 @@ fn meets(plan: &Plan, condition: &Condition, activity: Activity<'_>) -> bool {
         file.contains(wanted) && !is_temporary
     };
     match (condition, activity) {
-        (Condition::Logs(wanted), Activity::Logged(raw)) => {
+        (RealServerCondition::Logs(wanted), ServerProcessActivity::Logged(raw)) => {
             let text = LogLine::parse(raw).text;
             text.contains(wanted) || addresses::with_names(plan, text).contains(wanted)
         }
-        (Condition::Writes(wanted), Activity::Writing(file))
-        | (Condition::Wrote(wanted), Activity::Wrote(file)) => names(file, wanted),
+        (RealServerCondition::Writes(wanted), ServerProcessActivity::Writing(file))
+        | (RealServerCondition::Wrote(wanted), ServerProcessActivity::Wrote(file)) => {
+            names(file, wanted)
+        }
         _ => false,
     }
 }
 
-impl Deployment {
+impl RealServerDeployment {
     fn running(&mut self, index: usize) -> &mut HostedProcess {
         self.servers[index]
             .process
@@ -82,9 +88,9 @@ impl Deployment {
             && process.observer.is_idle()
             && process.machine.is_polling();
         if asks_offset {
-            process.observer.send(&["ROLE"], ObserverQuery::Offset);
+            process.observer.send(&["ROLE"], StatusQueryKind::Offset);
         }
-        let mut turn = DeferredOutput::default();
+        let mut turn = DeferredServerOutput::default();
         self.iterate(index, asks_offset, &mut turn, context)?;
         for _ in 0..OBSERVATIONS {
             if turn.exit.is_some() || !turn.conditions.is_empty() || !self.observe(index) {
@@ -93,9 +99,9 @@ impl Deployment {
             self.iterate(index, false, &mut turn, context)?;
         }
         let after = self.running(index).monitor.belief();
-        let mut replies = TurnReplies {
+        let mut replies = EventLoopReplies {
             beliefs: [before, after],
-            ..TurnReplies::default()
+            ..EventLoopReplies::default()
         };
         self.flush_deferred(index, was_primary, &mut turn, &mut replies, context)?;
         let Some(process) = &self.servers[index].process else {
@@ -124,7 +130,7 @@ impl Deployment {
             for (number, query) in (1..).zip(queries) {
                 process.observer.send(
                     query,
-                    ObserverQuery::Status {
+                    StatusQueryKind::Status {
                         last: number == queries.len(),
                     },
                 );
@@ -143,7 +149,7 @@ impl Deployment {
         &mut self,
         index: usize,
         asked_offset: bool,
-        turn: &mut DeferredOutput,
+        turn: &mut DeferredServerOutput,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         let (plan, in_run) = (&*self.plan, self.in_run);
@@ -165,7 +171,7 @@ impl Deployment {
             Some(_) => server.config.snapshot_load,
         };
         let chooser = &mut *context.chooser;
-        let mut delays = |activity: Activity<'_>| {
+        let mut delays = |activity: ServerProcessActivity<'_>| {
             if !in_run {
                 return Duration::ZERO;
             }
@@ -177,13 +183,13 @@ impl Deployment {
                 }
             }
             match (activity, party, &plan.sentinel) {
-                (Activity::Read { name, bytes, size }, ..)
+                (ServerProcessActivity::Read { name, bytes, size }, ..)
                     if name.ends_with(".rdb") && load >= SLOW_LOAD =>
                 {
                     Duration(load.as_nanos() / size.max(1) * bytes)
                 }
                 (
-                    Activity::Writing(super::config::CONFIG_FILE),
+                    ServerProcessActivity::Writing(super::config::CONFIG_FILE),
                     InstanceId::Sentinel(_),
                     Some(sentinels),
                 ) => delay + chooser.sample(disk, "disk", &sentinels.config.config_write),
@@ -216,7 +222,7 @@ impl Deployment {
         index: usize,
         output: KernelOutput,
         asked_offset: bool,
-        turn: &mut DeferredOutput,
+        turn: &mut DeferredServerOutput,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         let is_node = matches!(self.servers[index].party, InstanceId::Node(_));
@@ -321,10 +327,10 @@ impl Deployment {
     fn handle_observer_reply(
         &mut self,
         index: usize,
-        query: ObserverQuery,
+        query: StatusQueryKind,
         reply: Resp,
         asked_offset: bool,
-        turn: &mut DeferredOutput,
+        turn: &mut DeferredServerOutput,
         context: &mut Context<'_>,
     ) {
         let server = &mut self.servers[index];
@@ -333,7 +339,7 @@ impl Deployment {
         };
         match query {
             // A reply that a pause has delayed may come after other writes, and is no lower bound.
-            ObserverQuery::Offset => {
+            StatusQueryKind::Offset => {
                 if let Resp::Array(fields) = reply
                     && let [_, Resp::Int(offset), ..] = fields[..]
                     && asked_offset
@@ -341,7 +347,7 @@ impl Deployment {
                     self.ledger.advance(node, offset.unsigned_abs());
                 }
             }
-            ObserverQuery::Status { last } => {
+            StatusQueryKind::Status { last } => {
                 process.status_text += &reply.text().unwrap_or_default();
                 if last
                     && let Some(status) = NodeStatus::parse(
@@ -359,7 +365,7 @@ impl Deployment {
                     context.effects.extend(events.map(Effect::Record));
                 }
             }
-            ObserverQuery::Other => process.replies.push(reply),
+            StatusQueryKind::Other => process.replies.push(reply),
         }
     }
 
@@ -368,8 +374,8 @@ impl Deployment {
         &mut self,
         index: usize,
         was_primary: bool,
-        turn: &mut DeferredOutput,
-        replies: &mut TurnReplies,
+        turn: &mut DeferredServerOutput,
+        replies: &mut EventLoopReplies,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         // A write belongs before a demotion in the same turn, and after a promotion.
@@ -409,7 +415,12 @@ impl Deployment {
     }
 
     /// Tells the ledger of the turn's statuses.
-    fn update_ledger(&mut self, index: usize, turn: &mut DeferredOutput, context: &Context<'_>) {
+    fn update_ledger(
+        &mut self,
+        index: usize,
+        turn: &mut DeferredServerOutput,
+        context: &Context<'_>,
+    ) {
         if let InstanceId::Node(node) = self.servers[index].party {
             for status in turn.statuses.drain(..) {
                 self.ledger.observe(context.now, node, &status);
@@ -421,7 +432,7 @@ impl Deployment {
         &mut self,
         index: usize,
         output: KernelOutput,
-        replies: &mut TurnReplies,
+        replies: &mut EventLoopReplies,
         read: &mut Vec<FileId>,
         context: &mut Context<'_>,
     ) -> Result<(), String> {

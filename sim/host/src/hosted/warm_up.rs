@@ -9,13 +9,15 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure};
-use rebound_sim::real::{Context, Destination, Effect, Input, ServerError, Servers, SocketId};
+use rebound_sim::real::{
+    ConnectDestination, Context, Effect, Input, RealServerProcesses, ServerError, SocketId,
+};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{HASH_SLOTS, HashSlot, LinkState, NodeId, Persistence};
 
 use super::config;
-use super::deployment::Deployment;
-use super::server::{ObserverQuery, owner};
+use super::deployment::RealServerDeployment;
+use super::server::{StatusQueryKind, owner};
 use crate::kernel::FileId;
 
 /// The timeout for the initial synchronization, in addition to the configured delays.
@@ -28,7 +30,7 @@ const MAX_TURNS: u64 = 1_000_000;
 
 /// The scheduler and the ideal network of the warm-up.
 struct WarmUpScheduler<'a, 'c> {
-    deployment: &'a mut Deployment,
+    deployment: &'a mut RealServerDeployment,
     context: &'a mut Context<'c>,
     busy_until: Vec<Time>,
     peers: BTreeMap<SocketId, SocketId>,
@@ -37,7 +39,7 @@ struct WarmUpScheduler<'a, 'c> {
 
 /// Runs the warm-up. `context.now` is its length afterwards.
 pub(super) fn run(
-    deployment: &mut Deployment,
+    deployment: &mut RealServerDeployment,
     context: &mut Context<'_>,
 ) -> Result<(), ServerError> {
     let mut warm_up = WarmUpScheduler {
@@ -114,7 +116,7 @@ impl WarmUpScheduler<'_, '_> {
 
     fn send(&mut self, index: usize, words: &[&str]) {
         if let Some(process) = &mut self.deployment.servers[index].process {
-            process.observer.send(words, ObserverQuery::Other);
+            process.observer.send(words, StatusQueryKind::Other);
             process.observer.flush(&mut process.machine.files);
         }
     }
@@ -255,7 +257,7 @@ impl WarmUpScheduler<'_, '_> {
                 socket, from, to, ..
             } = effect
             {
-                let host = if let Destination::Host(host) = to {
+                let host = if let ConnectDestination::Host(host) = to {
                     Some(host)
                 } else {
                     None

@@ -8,9 +8,11 @@ use rebound_preload::abi::request;
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::process::GuestProcess;
+use super::process::SandboxedServerProcess;
 use super::scheduler::{NEVER, Thread, ThreadWait, failure};
-use super::{Activity, Delays, KernelError, KernelOutput, Machine, ProcessExit, UPTIME};
+use super::{
+    Delays, EmulatedMachine, KernelError, KernelOutput, ProcessExit, ServerProcessActivity, UPTIME,
+};
 
 /// The size at which a log ends the run, in MiB.
 const LOG_LIMIT: usize = 8;
@@ -84,8 +86,8 @@ fn nanos([seconds, nanos]: [u64; 2]) -> u64 {
     seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
 }
 
-impl Machine {
-    pub(super) fn process(&mut self, pid: u32) -> &mut GuestProcess {
+impl EmulatedMachine {
+    pub(super) fn process(&mut self, pid: u32) -> &mut SandboxedServerProcess {
         self.processes.get_mut(&pid).expect("the process is alive")
     }
 
@@ -161,7 +163,7 @@ impl Machine {
             request::FILE_READ => {
                 let (name, size) = self.process(pid).open_file(first).unwrap_or_default();
                 let (name, bytes) = (name.as_str(), second);
-                Ok(self.after(delays(Activity::Read { name, bytes, size }), 0))
+                Ok(self.after(delays(ServerProcessActivity::Read { name, bytes, size }), 0))
             }
             request::FILE_WRITE | request::FILE_RENAME => {
                 let name = if call.number == request::FILE_RENAME {
@@ -173,9 +175,9 @@ impl Machine {
                     self.process(pid).open_file(first).unwrap_or_default().0
                 };
                 let activity = if second == 0 {
-                    Activity::Writing
+                    ServerProcessActivity::Writing
                 } else {
-                    Activity::Wrote
+                    ServerProcessActivity::Wrote
                 };
                 Ok(self.after(delays(activity(&name)), 0))
             }
@@ -208,7 +210,7 @@ impl Machine {
             if part.ends_with(b"\n") {
                 let line = String::from_utf8_lossy(self.partial_line.trim_ascii_end()).into_owned();
                 self.partial_line.clear();
-                delay += delays(Activity::Logged(&line));
+                delay += delays(ServerProcessActivity::Logged(&line));
                 self.files.output.push(KernelOutput::Log(line));
             }
         }
@@ -278,7 +280,7 @@ impl Machine {
         self.last_pid += 100;
         let (pid, slot) = (self.last_pid, self.free_slot()?);
         self.processes
-            .insert(pid, GuestProcess::attach(real_pid, descriptors)?);
+            .insert(pid, SandboxedServerProcess::attach(real_pid, descriptors)?);
         let starts = self.clock() + self.fork_delay.as_nanos();
         self.threads[slot] = Some(Thread::new(pid, ThreadWait::Done(0), starts));
         Ok(SyscallOutcome::Return(pid.into()))

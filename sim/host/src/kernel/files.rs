@@ -154,7 +154,7 @@ pub(super) struct File {
 
 /// The open files of a machine.
 #[derive(Debug)]
-pub(crate) struct Files {
+pub(crate) struct OpenFileTable {
     address: Ipv4Addr,
     open: BTreeMap<FileId, File>,
     listeners: BTreeMap<u16, FileId>,
@@ -166,10 +166,10 @@ pub(crate) struct Files {
     pub(crate) output: Vec<KernelOutput>,
 }
 
-impl Files {
+impl OpenFileTable {
     /// Creates the table of a machine at `address`. IDs count up from `first_id`.
-    pub(crate) fn new(address: Ipv4Addr, first_id: FileId) -> Files {
-        Files {
+    pub(crate) fn new(address: Ipv4Addr, first_id: FileId) -> OpenFileTable {
+        OpenFileTable {
             address,
             open: BTreeMap::new(),
             listeners: BTreeMap::new(),
@@ -545,8 +545,8 @@ fn ephemeral_port(id: FileId) -> u16 {
 mod tests {
     use super::*;
 
-    fn connection() -> (Files, FileId) {
-        let mut files = Files::new(Ipv4Addr::new(192, 0, 2, 1), FileId(0));
+    fn connection() -> (OpenFileTable, FileId) {
+        let mut files = OpenFileTable::new(Ipv4Addr::new(192, 0, 2, 1), FileId(0));
         let listener = files.create(FileKind::Socket);
         files.get(listener).local.set_port(6379);
         files.listen(listener).unwrap();
@@ -620,7 +620,7 @@ mod tests {
         let epoll = files.create(FileKind::Epoll(Epoll::default()));
         files.watch(epoll, 40, one, Some((READABLE, 0)));
         files.watch(epoll, 41, two, Some((READABLE, 0)));
-        let ready = |files: &mut Files| -> Vec<u32> {
+        let ready = |files: &mut OpenFileTable| -> Vec<u32> {
             files.events(epoll).iter().map(|(fd, _)| *fd).collect()
         };
         assert!(ready(&mut files).is_empty());

@@ -1,8 +1,8 @@
 //! The simulated kernel under one server process and its children.
 //!
-//! A [`Machine`] serves the system calls that the preloaded library forwards. It runs one thread at
+//! A [`EmulatedMachine`] serves the system calls that the preloaded library forwards. It runs one thread at
 //! a time, each until it blocks. It knows nothing of Valkey or of the simulated network: bytes come
-//! in through [`Machine::files`] and leave as [`KernelOutput`].
+//! in through [`EmulatedMachine::files`] and leave as [`KernelOutput`].
 
 mod calls;
 mod files;
@@ -19,11 +19,11 @@ use std::process::Child;
 use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::{Duration, Time};
-use rebound_preload::Channel;
+use rebound_preload::SharedMemoryChannel;
 use rebound_preload::abi::request;
 
-pub(crate) use files::{FileId, Files, KernelOutput};
-use process::GuestProcess;
+pub(crate) use files::{FileId, KernelOutput, OpenFileTable};
+use process::SandboxedServerProcess;
 use scheduler::{Thread, ThreadWait};
 
 /// The monotonic clock of a machine at `Time::ZERO`, in nanoseconds: a day of uptime.
@@ -80,7 +80,7 @@ pub(crate) enum KernelError {
 
 /// Something that a server does outside the network.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum Activity<'a> {
+pub(crate) enum ServerProcessActivity<'a> {
     /// It has written this line to its log.
     Logged(&'a str),
     /// It has read `bytes` of the `size` bytes of a file.
@@ -96,36 +96,36 @@ pub(crate) enum Activity<'a> {
 }
 
 /// Returns how long an activity suspends its thread. Any delay ends the thread's turn.
-pub(crate) type Delays<'a> = &'a mut dyn FnMut(Activity<'_>) -> Duration;
+pub(crate) type Delays<'a> = &'a mut dyn FnMut(ServerProcessActivity<'_>) -> Duration;
 
-/// The parameters of a new [`Machine`].
-pub(crate) struct Boot<'a> {
+/// The parameters of a new [`EmulatedMachine`].
+pub(crate) struct MachineBootOptions<'a> {
     pub(crate) program: &'a Path,
     pub(crate) arguments: &'a [&'a str],
     /// The working directory, and the only one that the server can change.
     pub(crate) directory: &'a Path,
     /// Decides the process IDs and the output of the random devices.
     pub(crate) seed: u64,
-    pub(crate) files: Files,
-    /// True if reads and writes of files count as [`Activity`]. Renames always do.
+    pub(crate) files: OpenFileTable,
+    /// True if reads and writes of files count as [`ServerProcessActivity`]. Renames always do.
     pub(crate) watch_files: bool,
 }
 
 /// A server process with its threads, children and open files. Dropping it kills them.
-pub(crate) struct Machine {
-    pub(crate) files: Files,
-    channel: Channel,
+pub(crate) struct EmulatedMachine {
+    pub(crate) files: OpenFileTable,
+    channel: SharedMemoryChannel,
     /// The spawned program: the server, or a wrapper around it.
     child: Child,
     /// The server first, then the children that it has not yet waited for, by virtual process ID.
-    processes: BTreeMap<u32, GuestProcess>,
+    processes: BTreeMap<u32, SandboxedServerProcess>,
     server_pid: u32,
     last_pid: u32,
     /// By slot. The server's main thread has slot 0.
     threads: Vec<Option<Thread>>,
     /// The descriptors that have data in the channel's read-ahead buffer.
     read_ahead: Vec<usize>,
-    entropy: system::Entropy,
+    entropy: system::SeededEntropy,
     /// The end of the log, if it is not a whole line.
     partial_line: Vec<u8>,
     logged_bytes: usize,
@@ -137,15 +137,15 @@ pub(crate) struct Machine {
     pub(crate) debugged: bool,
 }
 
-impl Machine {
+impl EmulatedMachine {
     /// Starts a server and lets it run up to its first instruction.
-    pub(crate) fn boot(boot: Boot<'_>) -> Result<Machine, KernelError> {
+    pub(crate) fn boot(boot: MachineBootOptions<'_>) -> Result<EmulatedMachine, KernelError> {
         let (child, channel) = process::spawn(&boot).map_err(KernelError::Spawn)?;
         channel.watch_files.store(boot.watch_files, Relaxed);
-        let mut entropy = system::Entropy::new(boot.seed);
+        let mut entropy = system::SeededEntropy::new(boot.seed);
         // Valkey seeds `rand` from the time and its process ID, so the ID must vary by seed.
         let server_pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
-        let mut machine = Machine {
+        let mut machine = EmulatedMachine {
             files: boot.files,
             channel,
             child,
@@ -166,7 +166,7 @@ impl Machine {
             let status = process::exit_of(&machine.child).unwrap_or(ProcessExit::Unknown);
             return Err(process::not_hosted(status, boot.directory));
         };
-        let server = GuestProcess::attach(call.arguments[0], Vec::new())?;
+        let server = SandboxedServerProcess::attach(call.arguments[0], Vec::new())?;
         machine.processes.insert(server_pid, server);
         machine.code_address = call.arguments[1];
         Ok(machine)
@@ -187,7 +187,7 @@ impl Machine {
     pub(crate) fn real_pid(&self) -> Option<i32> {
         self.processes
             .get(&self.server_pid)
-            .map(GuestProcess::real_pid)
+            .map(SandboxedServerProcess::real_pid)
     }
 
     /// Returns the path of the server's executable, which a wrapper script may have chosen.
@@ -199,11 +199,11 @@ impl Machine {
     /// Returns whether the server runs without address randomization.
     pub(crate) fn has_fixed_addresses(&self) -> bool {
         let server = self.processes.get(&self.server_pid);
-        server.is_some_and(GuestProcess::has_fixed_addresses)
+        server.is_some_and(SandboxedServerProcess::has_fixed_addresses)
     }
 }
 
-impl Drop for Machine {
+impl Drop for EmulatedMachine {
     fn drop(&mut self) {
         self.processes.clear();
         process::kill_group(&mut self.child);

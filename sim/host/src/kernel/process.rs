@@ -8,23 +8,23 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use rebound_preload::{Channel, LIBRARY, preload};
+use rebound_preload::{LIBRARY, SharedMemoryChannel, preload};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
 
-use super::{Boot, FileId, KernelError, ProcessExit};
+use super::{FileId, KernelError, MachineBootOptions, ProcessExit};
 
 /// Receives what a program prints before the preloaded library is in control.
 const EARLY_OUTPUT: &str = "startup-output";
 
 /// Starts the program in a process group of its own, which keeps the terminal's Ctrl-C from it.
-pub(super) fn spawn(boot: &Boot<'_>) -> io::Result<(Child, Channel)> {
+pub(super) fn spawn(boot: &MachineBootOptions<'_>) -> io::Result<(Child, SharedMemoryChannel)> {
     let memfd = |name: &str| memfd_create(name, MemfdFlags::CLOEXEC).map(File::from);
     let mut library = memfd("rebound-preload")?;
     library.write_all(LIBRARY)?;
     let memory = memfd("rebound-channel")?;
-    let channel = Channel::map(&memory)?;
+    let channel = SharedMemoryChannel::map(&memory)?;
     let output = File::create(boot.directory.join(EARLY_OUTPUT))?;
     // Wrappers and the dynamic loader need these two. The server itself sees neither.
     let inherited = ["PATH", "LD_LIBRARY_PATH"]
@@ -85,7 +85,7 @@ pub(super) fn processor_seconds(pid: i32) -> Option<u64> {
 }
 
 /// A server or one of its children. Dropping it kills the real process.
-pub(super) struct GuestProcess {
+pub(super) struct SandboxedServerProcess {
     pid: Pid,
     handle: OwnedFd,
     memory: File,
@@ -96,12 +96,12 @@ pub(super) struct GuestProcess {
     pub(super) exit: Option<ProcessExit>,
 }
 
-impl GuestProcess {
+impl SandboxedServerProcess {
     pub(super) fn attach(pid: u64, descriptors: Vec<Option<FileId>>) -> Result<Self, KernelError> {
         let attach = || {
             let pid = Pid::from_raw(pid as i32).ok_or(io::ErrorKind::InvalidInput)?;
             let path = format!("/proc/{}/mem", pid.as_raw_pid());
-            Ok(GuestProcess {
+            Ok(SandboxedServerProcess {
                 pid,
                 handle: pidfd_open(pid, PidfdFlags::empty())?,
                 memory: File::options().read(true).write(true).open(path)?,
@@ -203,7 +203,7 @@ impl GuestProcess {
     }
 }
 
-impl Drop for GuestProcess {
+impl Drop for SandboxedServerProcess {
     fn drop(&mut self) {
         self.kill();
     }

@@ -8,7 +8,9 @@ use rustix::io::Errno;
 use rustix::thread::futex;
 
 use super::calls::{Syscall, SyscallOutcome};
-use super::{Delays, FileId, KernelError, KernelOutput, Machine, ProcessExit, UPTIME, process};
+use super::{
+    Delays, EmulatedMachine, FileId, KernelError, KernelOutput, ProcessExit, UPTIME, process,
+};
 
 /// The deadline of a thread that has none.
 pub(super) const NEVER: u64 = u64::MAX;
@@ -68,7 +70,7 @@ pub(super) fn failure(errno: Errno) -> i64 {
     -i64::from(errno.raw_os_error())
 }
 
-impl Machine {
+impl EmulatedMachine {
     pub(super) fn clock(&self) -> u64 {
         self.channel.now.load(Relaxed)
     }

@@ -10,7 +10,7 @@ use syscalls::Sysno;
 use super::calls::{SUCCESS, Syscall, SyscallError, SyscallOutcome, SyscallResult, unsupported};
 use super::files::{Epoll, FileKind, READABLE, WRITABLE};
 use super::scheduler::{NEVER, ThreadWait};
-use super::{FileId, Machine};
+use super::{EmulatedMachine, FileId};
 
 const AF_INET: u16 = 2;
 /// Also `SOCK_NONBLOCK`.
@@ -24,7 +24,7 @@ const READ_AHEAD_LIMIT: usize = 32 << 10;
 /// Linux's default timer slack (`timer_slack_ns`).
 const TIMER_SLACK: u64 = 50_000;
 
-impl Machine {
+impl EmulatedMachine {
     /// Serves a call on descriptors. Returns `None` for any other call.
     #[expect(
         clippy::wildcard_enum_match_arm,
@@ -36,7 +36,7 @@ impl Machine {
         number: Sysno,
         arguments: [u64; 6],
     ) -> Option<SyscallResult> {
-        type Handler = fn(&mut Machine, u32, FileId, [u64; 6]) -> SyscallResult;
+        type Handler = fn(&mut EmulatedMachine, u32, FileId, [u64; 6]) -> SyscallResult;
         let [first, second, ..] = arguments;
         let handler: Handler = match number {
             Sysno::socket => return Some(self.socket(pid, arguments)),
@@ -47,14 +47,14 @@ impl Machine {
                 return Some(self.open(pid, FileKind::Epoll(Epoll::default()), 0));
             }
             Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
-            Sysno::read | Sysno::recvfrom => Machine::read,
+            Sysno::read | Sysno::recvfrom => EmulatedMachine::read,
             Sysno::write | Sysno::sendto => {
                 |this, pid, id, all| this.write(pid, id, Sysno::write, all)
             }
             Sysno::writev => |this, pid, id, all| this.write(pid, id, Sysno::writev, all),
-            Sysno::close => Machine::close,
-            Sysno::fcntl => Machine::fcntl,
-            Sysno::bind => Machine::bind,
+            Sysno::close => EmulatedMachine::close,
+            Sysno::fcntl => EmulatedMachine::fcntl,
+            Sysno::bind => EmulatedMachine::bind,
             Sysno::listen => |this, _, id, _| {
                 this.files
                     .listen(id)
@@ -63,8 +63,8 @@ impl Machine {
             Sysno::accept => {
                 |this, pid, id, [fd, to, size, ..]| this.accept(pid, id, [fd, to, size, 0, 0, 0])
             }
-            Sysno::accept4 => Machine::accept,
-            Sysno::connect => Machine::connect,
+            Sysno::accept4 => EmulatedMachine::accept,
+            Sysno::connect => EmulatedMachine::connect,
             Sysno::shutdown => |this, _, id, _| {
                 this.files.shut_down(id);
                 SUCCESS
@@ -73,10 +73,10 @@ impl Machine {
                 let local = this.files.get(id).local;
                 this.write_address(pid, local, to, size)
             },
-            Sysno::getpeername => Machine::peer_name,
-            Sysno::setsockopt => Machine::set_option,
-            Sysno::getsockopt => Machine::get_option,
-            Sysno::epoll_ctl => Machine::epoll_ctl,
+            Sysno::getpeername => EmulatedMachine::peer_name,
+            Sysno::setsockopt => EmulatedMachine::set_option,
+            Sysno::getsockopt => EmulatedMachine::get_option,
+            Sysno::epoll_ctl => EmulatedMachine::epoll_ctl,
             Sysno::epoll_wait => |this, _, id, [_, _, _, timeout, ..]| {
                 Ok(SyscallOutcome::Block(
                     ThreadWait::Epoll(id),

@@ -6,18 +6,18 @@ use rustix::io::Errno;
 use syscalls::Sysno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::Machine;
+use super::EmulatedMachine;
 use super::calls::{SUCCESS, SyscallOutcome, SyscallResult, unsupported};
 
 /// The seeded source behind `/dev/urandom` and `getrandom`.
-pub(super) struct Entropy {
+pub(super) struct SeededEntropy {
     seed: u64,
     counter: u64,
 }
 
-impl Entropy {
-    pub(super) fn new(seed: u64) -> Entropy {
-        Entropy { seed, counter: 0 }
+impl SeededEntropy {
+    pub(super) fn new(seed: u64) -> SeededEntropy {
+        SeededEntropy { seed, counter: 0 }
     }
 
     pub(super) fn next_u64(&mut self) -> u64 {
@@ -64,7 +64,7 @@ fn sysinfo() -> Vec<u8> {
     words(&[0, 0, 0, 0, 16 << 30, 16 << 30, 0, 0, 0, 0, 1, 0, 0, 1])
 }
 
-impl Machine {
+impl EmulatedMachine {
     /// Serves a call that asks about the machine. Returns `None` for any other call.
     #[expect(
         clippy::wildcard_enum_match_arm,

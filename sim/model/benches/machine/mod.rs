@@ -3,8 +3,8 @@
 use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::{
-    AddressBook, Behaviour, Command, Config, ConnSlot, Effect, HostClock, Input, NodeId, Payloads,
-    RandomSource, Request, Server, StartMode, Tag, Turn,
+    AddressBook, Behaviour, Command, Config, ConnSlot, Effect, EventLoopTurn, HostClock, Input,
+    MessagePayloads, NodeId, RandomSource, Request, RequestTag, Server, StartMode,
 };
 
 pub const OLD: NodeId = NodeId(0);
@@ -27,7 +27,7 @@ impl RandomSource for First {
 pub struct Machine {
     config: Config,
     addresses: AddressBook,
-    payloads: Payloads,
+    payloads: MessagePayloads,
     effects: Vec<Effect>,
 }
 
@@ -62,7 +62,7 @@ impl Machine {
         self.effects.clear();
         for (place, client) in (0..).zip(clients) {
             let request = Request {
-                tag: Tag::command(0),
+                tag: RequestTag::command(0),
                 command: command(place),
             };
             server.deliver(Input::Request(*client, request));
@@ -74,8 +74,8 @@ impl Machine {
         self.effects.iter().filter(sent).count()
     }
 
-    /// Calls `act` with a [`Turn`] at time zero.
-    fn with_turn(&mut self, act: impl FnOnce(&mut Turn<'_>)) {
+    /// Calls `act` with a [`EventLoopTurn`] at time zero.
+    fn with_turn(&mut self, act: impl FnOnce(&mut EventLoopTurn<'_>)) {
         act(&mut self.payloads.turn(
             Time::ZERO,
             &mut self.config,

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use super::chains::{Chain, TrackedHop};
+use super::chains::{RedirectChain, TrackedRedirect};
 use super::event_kind::{EventKind, EventKinds};
-use super::redirects::Redirects;
+use super::redirects::RedirectChainAnalysis;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId};
 use rebound_engine::Time;
-use rebound_scenario::results::{ChainHop, Redirection};
+use rebound_scenario::results::{RedirectChainHop, RedirectEndpoints};
 use rebound_scenario::scenario::Plan;
 
 pub(super) struct Bounce {
@@ -52,7 +52,7 @@ impl Bounce {
     fn judge(
         &self,
         at: Time,
-        (client, chain): (ClientId, &Chain),
+        (client, chain): (ClientId, &RedirectChain),
         issued: Option<Time>,
         state: &CheckState,
         findings: &mut Findings,
@@ -60,7 +60,7 @@ impl Bounce {
         if !chain.is_longer_than(self.max_hops) {
             return;
         }
-        let redirects = Redirects {
+        let redirects = RedirectChainAnalysis {
             plan: &self.plan,
             state,
             hops: &chain.hops,
@@ -82,9 +82,9 @@ impl Bounce {
         });
     }
 
-    /// Converts a chain for the report. Hops that differ only in time share one `Redirection`.
-    fn describe(&self, hops: &[TrackedHop]) -> Vec<ChainHop> {
-        let mut different: Vec<(&TrackedHop, Arc<Redirection>)> = Vec::new();
+    /// Converts a chain for the report. Hops that differ only in time share one `RedirectEndpoints`.
+    fn describe(&self, hops: &[TrackedRedirect]) -> Vec<RedirectChainHop> {
+        let mut different: Vec<(&TrackedRedirect, Arc<RedirectEndpoints>)> = Vec::new();
         let described = hops.iter().map(|hop| {
             let alike = different
                 .iter()
@@ -93,7 +93,7 @@ impl Bounce {
                 different.push((hop, Arc::new(self.redirection(hop))));
                 different.len() - 1
             });
-            ChainHop {
+            RedirectChainHop {
                 at_ns: hop.at.0,
                 what: Arc::clone(&different[place].1),
             }
@@ -101,8 +101,8 @@ impl Bounce {
         described.collect()
     }
 
-    fn redirection(&self, hop: &TrackedHop) -> Redirection {
-        Redirection {
+    fn redirection(&self, hop: &TrackedRedirect) -> RedirectEndpoints {
+        RedirectEndpoints {
             node: self.plan.node_name(hop.from).to_owned(),
             to: self.plan.addresses.text(hop.to),
             via: hop.via.slot().map(|_| hop.via.to_string()),

@@ -10,7 +10,7 @@ use rebound_server::valkey::{Addr, CommandKind, NodeId, RedirectKind, Replicatio
 
 /// One redirect that a command received.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct TrackedHop {
+pub(crate) struct TrackedRedirect {
     pub(super) at: Time,
     pub(super) from: NodeId,
     pub(super) to: Addr,
@@ -19,52 +19,52 @@ pub(crate) struct TrackedHop {
     pub(super) belief: ReplicationStatus,
 }
 
-impl TrackedHop {
+impl TrackedRedirect {
     /// Returns whether two hops differ only in time.
-    pub(super) fn same_except_time(&self, other: &TrackedHop) -> bool {
-        let what = |hop: &TrackedHop| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
+    pub(super) fn same_except_time(&self, other: &TrackedRedirect) -> bool {
+        let what = |hop: &TrackedRedirect| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
         what(self) == what(other)
     }
 }
 
 /// The redirects of one command.
 #[derive(Debug)]
-pub(crate) struct Chain {
+pub(crate) struct RedirectChain {
     pub(super) command: u32,
     pub(super) kind: CommandKind,
-    pub(crate) hops: Vec<TrackedHop>,
+    pub(crate) hops: Vec<TrackedRedirect>,
 }
 
-impl Chain {
+impl RedirectChain {
     pub(super) fn is_longer_than(&self, max_hops: u32) -> bool {
         self.hops.len() > max_hops as usize
     }
 }
 
 /// Binary-searches a client's chains for that of `command`.
-fn position(chains: &VecDeque<Chain>, command: u32) -> Result<usize, usize> {
+fn position(chains: &VecDeque<RedirectChain>, command: u32) -> Result<usize, usize> {
     chains.binary_search_by_key(&command, |chain| chain.command)
 }
 
 /// The redirect chains of all open commands.
-pub(super) struct Chains {
+pub(super) struct RedirectChains {
     max_hops: u32,
     /// Indexed by client, and sorted by command number.
-    pub(super) open: Vec<VecDeque<Chain>>,
+    pub(super) open: Vec<VecDeque<RedirectChain>>,
     /// The total number of hops in `open`.
     redirects: usize,
     /// The chain of the command that ended last, or `None` if that command was not redirected.
-    ended: Option<Chain>,
+    ended: Option<RedirectChain>,
     /// Allocations of finished chains, for reuse.
-    spare: Vec<Vec<TrackedHop>>,
+    spare: Vec<Vec<TrackedRedirect>>,
     /// Indexed by client: `true` if one of its commands exceeded `max_hops`.
     flagged: Vec<bool>,
 }
 
-impl Chains {
-    pub(super) fn new(plan: &Plan) -> Chains {
+impl RedirectChains {
+    pub(super) fn new(plan: &Plan) -> RedirectChains {
         let clients = plan.clients() as usize;
-        Chains {
+        RedirectChains {
             max_hops: plan.checks.bounce.max_hops,
             open: (0..clients).map(|_| VecDeque::new()).collect(),
             redirects: 0,
@@ -85,7 +85,7 @@ impl Chains {
 
     /// Returns the bytes that the open chains use.
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<TrackedHop>(self.redirects)
+        memory::of_list::<TrackedRedirect>(self.redirects)
     }
 
     /// Extends a chain on a redirect, and closes it when its command ends.
@@ -105,7 +105,7 @@ impl Chains {
                     ..
                 },
             ) => {
-                let hop = TrackedHop {
+                let hop = TrackedRedirect {
                     at: now,
                     from,
                     to,
@@ -138,7 +138,7 @@ impl Chains {
     }
 
     #[inline(never)]
-    fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: TrackedHop) {
+    fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: TrackedRedirect) {
         self.redirects += 1;
         let chains = &mut self.open[client.0 as usize];
         match position(chains, command) {
@@ -147,7 +147,7 @@ impl Chains {
                 let mut hops = self.spare.pop().unwrap_or_default();
                 hops.clear();
                 hops.push(hop);
-                let chain = Chain {
+                let chain = RedirectChain {
                     command,
                     kind,
                     hops,
@@ -185,12 +185,12 @@ impl Chains {
 
     /// Returns the chain of the command that ended last, if it was redirected.
     #[inline]
-    pub(super) fn ended(&self) -> Option<&Chain> {
+    pub(super) fn ended(&self) -> Option<&RedirectChain> {
         self.ended.as_ref()
     }
 
     /// Returns the chains of unfinished commands, in client order.
-    pub(super) fn unfinished(&self) -> impl Iterator<Item = (ClientId, &Chain)> {
+    pub(super) fn unfinished(&self) -> impl Iterator<Item = (ClientId, &RedirectChain)> {
         (0..).zip(&self.open).flat_map(|(client, chains)| {
             let client = ClientId(client);
             chains.iter().map(move |chain| (client, chain))

@@ -17,7 +17,7 @@ use rebound_server::valkey::{CommandKind, NodeId, ServerEvent, WriteId};
 
 /// One repeated execution of a write.
 #[derive(Copy, Clone, Debug)]
-struct Repeated {
+struct RepeatedExecution {
     at: Time,
     by: NodeId,
     client: ClientId,
@@ -29,7 +29,9 @@ struct Repeated {
 type RepetitionKey = (ClientId, WriteId, u64);
 
 /// Sorts repetitions by the order in which they happened.
-fn in_order(repeated: impl Iterator<Item = (RepetitionKey, Repeated)>) -> Vec<Repeated> {
+fn in_order(
+    repeated: impl Iterator<Item = (RepetitionKey, RepeatedExecution)>,
+) -> Vec<RepeatedExecution> {
     let mut all: Vec<_> = repeated.collect();
     all.sort_by_key(|((.., number), _)| *number);
     all.into_iter().map(|(_, one)| one).collect()
@@ -38,7 +40,7 @@ fn in_order(repeated: impl Iterator<Item = (RepetitionKey, Repeated)>) -> Vec<Re
 pub(super) struct DuplicateWrite {
     plan: Arc<Plan>,
     /// The repetitions of open commands.
-    repeated: BTreeMap<RepetitionKey, Repeated>,
+    repeated: BTreeMap<RepetitionKey, RepeatedExecution>,
     /// The number of repetitions so far.
     count: u64,
 }
@@ -55,7 +57,7 @@ impl Check for DuplicateWrite {
     }
 
     fn memory(&self) -> u64 {
-        memory::of_list::<(RepetitionKey, Repeated)>(self.repeated.len())
+        memory::of_list::<(RepetitionKey, RepeatedExecution)>(self.repeated.len())
     }
 
     fn reset(&mut self) {
@@ -78,7 +80,7 @@ impl Check for DuplicateWrite {
             self.count += 1;
             self.repeated.insert(
                 (client, write, self.count),
-                Repeated {
+                RepeatedExecution {
                     at: now,
                     by,
                     client,
@@ -123,7 +125,7 @@ impl Check for DuplicateWrite {
     }
 }
 
-fn cause(all: &[Repeated]) -> Cause {
+fn cause(all: &[RepeatedExecution]) -> Cause {
     if all.iter().any(|one| one.changed) {
         Cause::EffectAgain
     } else {
@@ -154,7 +156,7 @@ impl DuplicateWrite {
         }
     }
 
-    fn describe_retry(&self, repeated: &Repeated) -> String {
+    fn describe_retry(&self, repeated: &RepeatedExecution) -> String {
         let name = self.plan.node_name(repeated.by);
         format!(
             "It was sent again, and {name} executed it although its dataset already contained it."
@@ -162,7 +164,7 @@ impl DuplicateWrite {
     }
 
     /// Describes the repetitions and their effect on the dataset.
-    fn describe(&self, kind: CommandKind, all: &[Repeated]) -> String {
+    fn describe(&self, kind: CommandKind, all: &[RepeatedExecution]) -> String {
         let effect = if !all.iter().any(|one| one.changed) {
             "The repetition left the dataset unchanged."
         } else if kind == CommandKind::Incr {

@@ -128,7 +128,7 @@ mod tests {
     use rebound_client::ClientId;
     use rebound_engine::Duration;
     use rebound_net::ConnId;
-    use rebound_server::valkey::{Role, Tag};
+    use rebound_server::valkey::{RequestTag, Role};
 
     const OLD: u16 = 0;
     const NEW: u16 = 1;
@@ -162,7 +162,7 @@ mod tests {
             to: HostId(2),
             sent_at: at(sent),
             message: Message::Reply {
-                tag: Tag::own(0),
+                tag: RequestTag::own(0),
                 reply,
             },
         };

@@ -8,7 +8,7 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId};
 
 /// The elections of one shard during a period without a primary.
-pub(super) struct Elections<'a> {
+pub(super) struct ShardElections<'a> {
     pub(super) plan: &'a Plan,
     pub(super) state: &'a CheckState,
     pub(super) shard: usize,
@@ -19,7 +19,7 @@ pub(super) struct Elections<'a> {
 /// The most election attempts that are described for one replica.
 const MAX_ATTEMPTS_SHOWN: usize = 3;
 
-impl Elections<'_> {
+impl ShardElections<'_> {
     /// Describes what each replica of the shard did. Each sentence has a leading space.
     pub(super) fn describe(&self) -> String {
         let role_log = &self.state.role_log;

@@ -7,7 +7,7 @@
 use rebound_engine::{Duration, Time, memory};
 
 use crate::check::RawFinding;
-use crate::check::primaries::{Availability, PrimaryTracker};
+use crate::check::primaries::{NodeAvailability, PrimaryTracker};
 use crate::check::shards::Shard;
 use crate::trace::Event;
 use rebound_scenario::results::{Cause, CheckId, FailoverEvent, FailoverEventKind as Kind};
@@ -23,12 +23,12 @@ const MAX_EVENTS: usize = 7;
 /// The time after a completed failover during which a finding without a node is attributed to it.
 const AFTERMATH: Duration = Duration::secs(10);
 
-struct Episode {
+struct FailoverEpisode {
     shard: Shard,
     events: Vec<FailoverEvent>,
 }
 
-impl Episode {
+impl FailoverEpisode {
     fn start(&self) -> Time {
         self.events[0].at
     }
@@ -76,7 +76,7 @@ impl Episode {
 
 /// The failovers of one run.
 pub(super) struct FailoverLog {
-    episodes: Vec<Episode>,
+    episodes: Vec<FailoverEpisode>,
     /// The role that each node reported last, even if it has died since.
     roles: Vec<Option<Role>>,
     /// The primary that Sentinel monitors at the start of a run, and now.
@@ -119,14 +119,15 @@ impl FailoverLog {
         };
         // Sentinel marks a demoted primary down. That continues the episode that demoted it.
         let is_trigger = is_trigger(kind)
-            && !(matches!(kind, Kind::Sentinel(..)) && primaries.of(node) == Availability::Replica);
+            && !(matches!(kind, Kind::Sentinel(..))
+                && primaries.of(node) == NodeAvailability::Replica);
         let shard = primaries.shards().of(node);
         let event = FailoverEvent::new(at, node, kind);
         match self.episodes.iter_mut().rfind(|last| last.shard == shard) {
             Some(last) if !(is_trigger && last.promoted_before(at)) => last.add(event),
             // A late report of a failure that has been handled explains nothing.
             Some(last) if is_late_report(last, event) => {}
-            Some(_) | None => self.episodes.push(Episode {
+            Some(_) | None => self.episodes.push(FailoverEpisode {
                 shard,
                 events: vec![event],
             }),
@@ -138,7 +139,7 @@ impl FailoverLog {
     }
 
     fn classify(&mut self, event: &Event) -> Option<(NodeId, Kind)> {
-        if let Some((node, Availability::Gone)) = Availability::after(event) {
+        if let Some((node, NodeAvailability::Gone)) = NodeAvailability::after(event) {
             return (self.role(node) == Some(Role::Primary)).then_some((node, Kind::Died));
         }
         match *event {
@@ -312,7 +313,7 @@ fn is_trigger(kind: Kind) -> bool {
 }
 
 /// Returns whether `event` is about a former primary, which `episode` has replaced.
-fn is_late_report(episode: &Episode, event: FailoverEvent) -> bool {
+fn is_late_report(episode: &FailoverEpisode, event: FailoverEvent) -> bool {
     let promoted = episode.events.iter().rfind(|it| it.kind == Kind::Promoted);
     let is_report = matches!(
         event.kind,

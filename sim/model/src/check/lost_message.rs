@@ -18,7 +18,7 @@ use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, ServerEvent};
 
 /// A `PUBLISH` that a node accepted.
 #[derive(Copy, Clone, Debug)]
-struct Published {
+struct PublishedMessage {
     at: Time,
     by: NodeId,
 }
@@ -43,7 +43,7 @@ pub(super) struct LostMessage {
     plan: Arc<Plan>,
     within: Duration,
     /// By channel, in the order in which nodes accepted them.
-    published: BTreeMap<u32, Vec<Published>>,
+    published: BTreeMap<u32, Vec<PublishedMessage>>,
     /// The channel of each message, and its index in that channel's list.
     indices: BTreeMap<MessageId, (u32, u32)>,
     /// The number of messages that all subscribers have received.
@@ -76,7 +76,7 @@ impl Check for LostMessage {
 
     fn memory(&self) -> u64 {
         let subscribers = self.listening.len() + self.ended.len();
-        memory::of_list::<(Published, MessageId, (u32, u32))>(self.indices.len())
+        memory::of_list::<(PublishedMessage, MessageId, (u32, u32))>(self.indices.len())
             + memory::of_list::<SubscriberView>(subscribers)
             + memory::of_list::<u32>(self.heard)
     }
@@ -100,7 +100,7 @@ impl Check for LostMessage {
             let published = self.published.entry(channel).or_default();
             self.indices
                 .insert(message, (channel, published.len() as u32));
-            published.push(Published { at: now, by });
+            published.push(PublishedMessage { at: now, by });
         } else if let Event::Client(client, ClientEvent::Heard { message }) = *event {
             self.heard(client, message);
         } else if let Event::Client(client, ClientEvent::SubscriptionLost { channel, again }) =
@@ -201,7 +201,7 @@ impl LostMessage {
         &self,
         subscriber: &SubscriberView,
         (missed, all): (usize, usize),
-        first: &Published,
+        first: &PublishedMessage,
     ) -> String {
         let host = |at: Addr| &self.plan.addresses.entry(at).host;
         let then = match subscriber.server_at(first.at) {

@@ -49,7 +49,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use self::bounce::Bounce;
-use self::chains::{Chain, Chains};
+use self::chains::{RedirectChain, RedirectChains};
 use self::connection_storm::ConnectionStorm;
 use self::duplicate_write::DuplicateWrite;
 use self::early_unblock::EarlyUnblock;
@@ -74,7 +74,7 @@ use crate::trace::Event;
 use rebound_client::{ClientId, WaitReason};
 use rebound_engine::Time;
 use rebound_scenario::results::{
-    Cause, CauseCount, Causes, ChainHop, CheckId, FailoverEvent, Finding,
+    Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, RedirectChainHop,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, Dataset, DroppedWrites, NodeId};
@@ -91,7 +91,7 @@ pub struct RawFinding {
     /// The affected client, if no particular command is.
     pub client: Option<ClientId>,
     /// The redirects that the command received.
-    pub chain: Vec<ChainHop>,
+    pub chain: Vec<RedirectChainHop>,
     /// The explanation, in full sentences.
     pub why: String,
     /// The node that the finding is about.
@@ -326,7 +326,7 @@ trait Check {
 struct CheckState {
     primaries: PrimaryTracker,
     role_log: RoleLog,
-    chains: Chains,
+    chains: RedirectChains,
     failovers: FailoverLog,
 }
 
@@ -342,7 +342,7 @@ impl CheckState {
         CheckState {
             primaries: PrimaryTracker::new(plan),
             role_log: RoleLog::default(),
-            chains: Chains::new(plan),
+            chains: RedirectChains::new(plan),
             failovers: FailoverLog::new(plan),
         }
     }
@@ -502,7 +502,7 @@ impl Checks {
 
     /// Returns the open redirect chains of `client`.
     #[inline]
-    pub(crate) fn chains_of(&self, client: ClientId) -> &VecDeque<Chain> {
+    pub(crate) fn chains_of(&self, client: ClientId) -> &VecDeque<RedirectChain> {
         &self.state.chains.open[client.0 as usize]
     }
 

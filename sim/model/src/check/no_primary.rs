@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::elections::Elections;
+use super::elections::ShardElections;
 use super::event_kind::{EventKind, EventKinds};
 use super::prose::join_with_and;
 use super::role_log::RoleTransition;
@@ -14,7 +14,7 @@ use rebound_server::valkey::NodeId;
 
 /// A period in which no primary serves a shard.
 #[derive(Clone, Debug)]
-struct Outage {
+struct PrimaryOutage {
     shard: usize,
     since: Time,
     until: Time,
@@ -30,7 +30,7 @@ pub(super) struct NoPrimary {
     /// Indexed by shard (the numbers have gaps): the start of its current outage.
     since: Vec<Option<Time>>,
     /// The outages that lasted longer than `allowed`.
-    outages: Vec<Outage>,
+    outages: Vec<PrimaryOutage>,
 }
 
 impl Check for NoPrimary {
@@ -73,31 +73,31 @@ impl Check for NoPrimary {
         }
         self.outages
             .sort_by_key(|outage| (outage.since, outage.shard));
-        let (idle, own): (Vec<&Outage>, Vec<&Outage>) =
+        let (idle, own): (Vec<&PrimaryOutage>, Vec<&PrimaryOutage>) =
             (self.outages.iter()).partition(|outage| outage.idle.is_some());
         // An outage by `CLUSTERDOWN` is a symptom. Report it once, with the first outage that it
         // overlaps.
-        let source = |idle: &Outage| own.iter().position(|outage| outage.overlaps(idle));
+        let source = |idle: &PrimaryOutage| own.iter().position(|outage| outage.overlaps(idle));
         for (position, outage) in own.iter().enumerate() {
             let cause = self.cause(outage, state);
             findings.add(cause, || {
-                let suffers = |idle: &&Outage| source(idle) == Some(position);
-                let suffered: Vec<&Outage> = idle.iter().copied().filter(suffers).collect();
+                let suffers = |idle: &&PrimaryOutage| source(idle) == Some(position);
+                let suffered: Vec<&PrimaryOutage> = idle.iter().copied().filter(suffers).collect();
                 self.found(cause, outage, &suffered, state)
             });
         }
         let mut alone = idle.iter().copied().filter(|idle| source(idle).is_none());
         if let Some(first) = alone.next() {
             findings.add(Cause::ClusterDown, || {
-                let all: Vec<&Outage> = std::iter::once(first).chain(alone).collect();
+                let all: Vec<&PrimaryOutage> = std::iter::once(first).chain(alone).collect();
                 self.all_idle(&all)
             });
         }
     }
 }
 
-impl Outage {
-    fn overlaps(&self, other: &Outage) -> bool {
+impl PrimaryOutage {
+    fn overlaps(&self, other: &PrimaryOutage) -> bool {
         self.since < other.until && other.since < self.until
     }
 }
@@ -114,7 +114,7 @@ impl NoPrimary {
     ) {
         if until.since(since) > self.allowed {
             let mut its = state.primaries.shards().nodes_before(until, shard);
-            self.outages.push(Outage {
+            self.outages.push(PrimaryOutage {
                 shard,
                 since,
                 until,
@@ -125,7 +125,7 @@ impl NoPrimary {
     }
 
     /// Classifies an outage by how it began.
-    fn cause(&self, outage: &Outage, state: &CheckState) -> Cause {
+    fn cause(&self, outage: &PrimaryOutage, state: &CheckState) -> Cause {
         let resigned = state.role_log.primary_lost_at(outage.since);
         match resigned.map(|entry| entry.became) {
             Some(RoleTransition::Dead) => Cause::PrimaryDied,
@@ -141,11 +141,11 @@ impl NoPrimary {
     fn found(
         &self,
         cause: Cause,
-        outage: &Outage,
-        suffered: &[&Outage],
+        outage: &PrimaryOutage,
+        suffered: &[&PrimaryOutage],
         state: &CheckState,
     ) -> RawFinding {
-        let Outage {
+        let PrimaryOutage {
             shard,
             since,
             until,
@@ -162,7 +162,7 @@ impl NoPrimary {
         let allowed = self.allowed;
         let mut why = format!("{origin} {span}; {allowed} is allowed.");
         if self.plan.cluster.is_some() {
-            why += &Elections {
+            why += &ShardElections {
                 plan: &self.plan,
                 state,
                 shard,
@@ -186,7 +186,7 @@ impl NoPrimary {
 
     /// Builds the finding for primaries that considered the cluster down although every shard had
     /// one.
-    fn all_idle(&self, outages: &[&Outage]) -> RawFinding {
+    fn all_idle(&self, outages: &[&PrimaryOutage]) -> RawFinding {
         let since = outages[0].since;
         let why = format!(
             "{} served no commands for up to {}, from {since} on, because they considered the cluster down.",
@@ -202,7 +202,7 @@ impl NoPrimary {
             .during(since, outages[0].until)
     }
 
-    fn idle_names(&self, outages: &[&Outage]) -> String {
+    fn idle_names(&self, outages: &[&PrimaryOutage]) -> String {
         let nodes = outages.iter().filter_map(|outage| outage.idle);
         let mut names: Vec<&str> = nodes.map(|node| self.plan.node_name(node)).collect();
         names.dedup();
@@ -210,8 +210,8 @@ impl NoPrimary {
     }
 
     /// Describes the length of an outage and the events at its two ends.
-    fn describe_period(&self, outage: &Outage, state: &CheckState) -> String {
-        let Outage { since, until, .. } = *outage;
+    fn describe_period(&self, outage: &PrimaryOutage, state: &CheckState) -> String {
+        let PrimaryOutage { since, until, .. } = *outage;
         let from = state.role_log.primary_lost_at(since).map(|entry| {
             let name = self.plan.node_name(entry.node);
             match entry.became {

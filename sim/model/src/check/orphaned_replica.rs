@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 
 use crate::check::event_kind::{EventKind, EventKinds};
-use crate::check::primaries::Availability;
+use crate::check::primaries::NodeAvailability;
 use crate::check::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_scenario::results::Cause;
@@ -51,7 +51,7 @@ impl Check for OrphanedReplica {
         if let Event::Fault { .. } = event {
             self.last_fault = now;
         }
-        if let Some((node, Availability::Gone)) = Availability::after(event) {
+        if let Some((node, NodeAvailability::Gone)) = NodeAvailability::after(event) {
             self.links[usize::from(node.0)] = None;
         } else if let Event::Node(node, ServerEvent::Role { primary, link, .. }) = *event {
             let slot = &mut self.links[usize::from(node.0)];
@@ -97,7 +97,7 @@ impl OrphanedReplica {
         let (name, followed) = (names.node(replica), names.listener(link.primary));
         let upstream = self.plan.addresses.node(link.primary);
         let dead_since = match upstream {
-            Some(node) if state.primaries.of(node) == Availability::Gone => last_change(node),
+            Some(node) if state.primaries.of(node) == NodeAvailability::Gone => last_change(node),
             None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };

@@ -1,6 +1,6 @@
 //! The current primaries of each shard, for the checks of primaries and redirects.
 
-use super::shards::{Shard, Shards};
+use super::shards::{Shard, ShardMembership};
 use crate::trace::{Event, FaultKind};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -8,7 +8,7 @@ use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Role, ServerEv
 
 /// A node's role, or the fact that it is down.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Availability {
+pub(super) enum NodeAvailability {
     /// A primary that is up.
     Primary,
     /// A replica that is up.
@@ -17,19 +17,19 @@ pub(super) enum Availability {
     Gone,
 }
 
-impl Availability {
+impl NodeAvailability {
     /// Returns the node whose status `event` reports, and that status.
-    pub(super) fn after(event: &Event) -> Option<(NodeId, Availability)> {
+    pub(super) fn after(event: &Event) -> Option<(NodeId, NodeAvailability)> {
         match *event {
             Event::Node(node, ServerEvent::Role { role, .. }) => match role {
-                Role::Primary => Some((node, Availability::Primary)),
-                Role::Replica => Some((node, Availability::Replica)),
+                Role::Primary => Some((node, NodeAvailability::Primary)),
+                Role::Replica => Some((node, NodeAvailability::Replica)),
             },
             Event::Fault {
                 kind: FaultKind::Crash | FaultKind::HostDown,
                 from,
                 ..
-            } => Some((NodeId(from.0 as u16), Availability::Gone)),
+            } => Some((NodeId(from.0 as u16), NodeAvailability::Gone)),
             Event::Fault { .. }
             | Event::Net(_)
             | Event::Node(
@@ -53,7 +53,7 @@ impl Availability {
 /// The tracked state of one node.
 #[derive(Copy, Clone, Debug)]
 struct TrackedNode {
-    standing: Availability,
+    standing: NodeAvailability,
     /// In a cluster: it considers the cluster down, so it serves no commands.
     down: bool,
     /// In a cluster: it has paused writes for a manual failover.
@@ -65,14 +65,14 @@ struct TrackedNode {
 
 impl TrackedNode {
     const NOTHING: TrackedNode = TrackedNode {
-        standing: Availability::Gone,
+        standing: NodeAvailability::Gone,
         down: false,
         paused: false,
         starting: false,
     };
 
     fn serves(self) -> bool {
-        self.standing == Availability::Primary && !self.down
+        self.standing == NodeAvailability::Primary && !self.down
     }
 
     fn accepts_writes(self) -> bool {
@@ -89,7 +89,7 @@ fn takes_slots(node: NodeId, what: ClusterEvent) -> bool {
 /// Tracks the primaries of each shard from trace events.
 pub struct PrimaryTracker {
     nodes: Vec<TrackedNode>,
-    shards: Shards,
+    shards: ShardMembership,
     /// Indexed by shard. A shard without slots needs no primary.
     has_slots: Vec<bool>,
     /// `has_slots` at the start of a run.
@@ -110,7 +110,7 @@ impl PrimaryTracker {
         let had_slots: Vec<bool> = nodes.map(|node| !alone(node)).collect();
         PrimaryTracker {
             nodes: vec![TrackedNode::NOTHING; plan.nodes.len()],
-            shards: Shards::new(plan),
+            shards: ShardMembership::new(plan),
             has_slots: had_slots.clone(),
             had_slots,
             serving: Vec::new(),
@@ -148,15 +148,17 @@ impl PrimaryTracker {
             // The node joins another shard as a replica. Its role event follows.
             let standing = &mut self.nodes[usize::from(node.0)].standing;
             // A primary can leave its shard only if that has no slots.
-            self.has_slots[left] &= *standing != Availability::Primary;
-            *standing = Availability::Replica;
+            self.has_slots[left] &= *standing != NodeAvailability::Primary;
+            *standing = NodeAvailability::Replica;
             self.update_serving();
             return Some(left);
         }
-        let (node, now) = if let Some((node, standing)) = Availability::after(event) {
+        let (node, now) = if let Some((node, standing)) = NodeAvailability::after(event) {
             let before = match standing {
-                Availability::Primary | Availability::Replica => self.nodes[usize::from(node.0)],
-                Availability::Gone => TrackedNode {
+                NodeAvailability::Primary | NodeAvailability::Replica => {
+                    self.nodes[usize::from(node.0)]
+                }
+                NodeAvailability::Gone => TrackedNode {
                     starting: self.is_cluster,
                     ..TrackedNode::NOTHING
                 },
@@ -250,11 +252,11 @@ impl PrimaryTracker {
         &self.serving
     }
 
-    pub(super) fn shards(&self) -> &Shards {
+    pub(super) fn shards(&self) -> &ShardMembership {
         &self.shards
     }
 
-    pub(super) fn of(&self, node: NodeId) -> Availability {
+    pub(super) fn of(&self, node: NodeId) -> NodeAvailability {
         self.nodes[usize::from(node.0)].standing
     }
 }

@@ -1,6 +1,6 @@
 //! Diagnosis of a redirect chain, from its hops and from the roles and slot owners at the time.
 
-use super::chains::TrackedHop;
+use super::chains::TrackedRedirect;
 use super::prose::join_with_and;
 use super::role_log::{RoleLogEntry, RoleTransition};
 use super::{Cause, CheckState};
@@ -11,10 +11,10 @@ use rebound_server::valkey::{
 };
 
 /// A command's redirect chain, with the state needed to explain it.
-pub(super) struct Redirects<'a> {
+pub(super) struct RedirectChainAnalysis<'a> {
     pub(super) plan: &'a Plan,
     pub(super) state: &'a CheckState,
-    pub(super) hops: &'a [TrackedHop],
+    pub(super) hops: &'a [TrackedRedirect],
     /// The time at which the command was issued, or `None` if it is unfinished.
     pub(super) issued: Option<Time>,
 }
@@ -28,9 +28,9 @@ pub(super) struct SlotOwner {
 }
 
 /// The reason why a command kept being redirected.
-pub(super) enum Diagnosis<'a> {
+pub(super) enum RedirectLoopDiagnosis<'a> {
     /// This redirect named a DNS name that resolved to the redirecting node.
-    OwnName(&'a TrackedHop),
+    OwnName(&'a TrackedRedirect),
     /// The first node had demoted itself, and the second had not promoted itself yet.
     HandOver(NodeId, NodeId),
     /// The two nodes were replicas of each other.
@@ -46,32 +46,32 @@ pub(super) enum Diagnosis<'a> {
     /// The scenario moves slots by `CLUSTER SETSLOT`, possibly this one.
     SetSlot(HashSlot),
     /// This redirect named a node that no longer owned the slot.
-    LateNews(HashSlot, &'a TrackedHop, SlotOwner),
+    LateNews(HashSlot, &'a TrackedRedirect, SlotOwner),
     /// Every redirect was correct when it was sent. Holds the slot's latest new owner, if any.
     SlotMoved(HashSlot, Option<SlotOwner>),
 }
 
-impl Diagnosis<'_> {
+impl RedirectLoopDiagnosis<'_> {
     pub(super) const fn cause(&self) -> Cause {
         match self {
-            Diagnosis::OwnName(_) => Cause::OwnName,
-            Diagnosis::HandOver(..) => Cause::HandOver,
-            Diagnosis::MutualReplicas(..) => Cause::MutualReplicas,
-            Diagnosis::RoleChanges(_) => Cause::RoleChanges,
-            Diagnosis::ReplicaChain => Cause::ReplicaChain,
-            Diagnosis::SlotMigration(..) => Cause::SlotMigration,
-            Diagnosis::OwnersDisagree(..) => Cause::OwnersDisagree,
-            Diagnosis::SetSlot(_) => Cause::SetSlot,
-            Diagnosis::LateNews(..) => Cause::LateNews,
-            Diagnosis::SlotMoved(..) => Cause::SlotMoved,
+            RedirectLoopDiagnosis::OwnName(_) => Cause::OwnName,
+            RedirectLoopDiagnosis::HandOver(..) => Cause::HandOver,
+            RedirectLoopDiagnosis::MutualReplicas(..) => Cause::MutualReplicas,
+            RedirectLoopDiagnosis::RoleChanges(_) => Cause::RoleChanges,
+            RedirectLoopDiagnosis::ReplicaChain => Cause::ReplicaChain,
+            RedirectLoopDiagnosis::SlotMigration(..) => Cause::SlotMigration,
+            RedirectLoopDiagnosis::OwnersDisagree(..) => Cause::OwnersDisagree,
+            RedirectLoopDiagnosis::SetSlot(_) => Cause::SetSlot,
+            RedirectLoopDiagnosis::LateNews(..) => Cause::LateNews,
+            RedirectLoopDiagnosis::SlotMoved(..) => Cause::SlotMoved,
         }
     }
 }
 
-impl<'a> Redirects<'a> {
-    pub(super) fn diagnose(&self) -> Diagnosis<'a> {
+impl<'a> RedirectChainAnalysis<'a> {
+    pub(super) fn diagnose(&self) -> RedirectLoopDiagnosis<'a> {
         if let Some(hop) = self.redirect_to_own_name() {
-            return Diagnosis::OwnName(hop);
+            return RedirectLoopDiagnosis::OwnName(hop);
         }
         let mut pairs = self.back_and_forth();
         match self.hops[0].via.slot() {
@@ -83,7 +83,7 @@ impl<'a> Redirects<'a> {
     }
 
     /// Describes the length of the chain and its diagnosis.
-    pub(super) fn describe(&self, why: &Diagnosis<'_>) -> String {
+    pub(super) fn describe(&self, why: &RedirectLoopDiagnosis<'_>) -> String {
         let hops = self.hops;
         let counted = match hops.iter().filter(|hop| hop.bounce).count() {
             0 => format!(
@@ -98,49 +98,49 @@ impl<'a> Redirects<'a> {
         format!("{counted} {}", self.describe_one(why))
     }
 
-    fn describe_one(&self, why: &Diagnosis<'_>) -> String {
+    fn describe_one(&self, why: &RedirectLoopDiagnosis<'_>) -> String {
         match why {
-            Diagnosis::OwnName(hop) => {
+            RedirectLoopDiagnosis::OwnName(hop) => {
                 let from = self.name(hop.from);
                 format!(
                     "{from} sent the client to {}, which resolved to {from} itself.",
                     self.plan.names().address(hop.to)
                 )
             }
-            Diagnosis::HandOver(old, new) => format!(
+            RedirectLoopDiagnosis::HandOver(old, new) => format!(
                 "{} had demoted itself for a failover that was still in progress, and {} had not promoted itself yet: both were replicas, and each sent the client to the other (gate StandaloneRedirect).",
                 self.name(*old),
                 self.name(*new)
             ),
-            Diagnosis::MutualReplicas(one, other) => format!(
+            RedirectLoopDiagnosis::MutualReplicas(one, other) => format!(
                 "{} and {} were replicas of each other outside any failover, so each sent the client to the other (gate StandaloneRedirect).",
                 self.name(*one),
                 self.name(*other)
             ),
-            Diagnosis::RoleChanges(entries) => {
+            RedirectLoopDiagnosis::RoleChanges(entries) => {
                 let described: Vec<String> =
                     entries.iter().map(|entry| self.became(entry)).collect();
                 format!("Meanwhile {}.", join_with_and(&described))
             }
-            Diagnosis::ReplicaChain => {
+            RedirectLoopDiagnosis::ReplicaChain => {
                 "Each of these nodes was a replica, and sent the client to its primary.".to_owned()
             }
-            Diagnosis::SlotMigration(slot, from) => format!(
+            RedirectLoopDiagnosis::SlotMigration(slot, from) => format!(
                 "Slot {} was being moved from {}, which redirected commands for keys that it did not have (ASK).",
                 slot.0,
                 self.name(*from)
             ),
-            Diagnosis::OwnersDisagree(slot, one, other) => {
+            RedirectLoopDiagnosis::OwnersDisagree(slot, one, other) => {
                 let (slot, one, other) = (slot.0, self.name(*one), self.name(*other));
                 format!(
                     "{one} considered {other} the owner of slot {slot}, and {other} considered {one} the owner (gate ClusterRedirect)."
                 )
             }
-            Diagnosis::SetSlot(slot) => format!(
+            RedirectLoopDiagnosis::SetSlot(slot) => format!(
                 "Slots were being migrated with CLUSTER SETSLOT, possibly including slot {}.",
                 slot.0
             ),
-            Diagnosis::LateNews(slot, hop, owner) => {
+            RedirectLoopDiagnosis::LateNews(slot, hop, owner) => {
                 let under = owner
                     .epoch
                     .map_or(String::new(), |epoch| format!(" under epoch {epoch}"));
@@ -153,13 +153,13 @@ impl<'a> Redirects<'a> {
                     owner.since
                 )
             }
-            Diagnosis::SlotMoved(slot, Some(owner)) => format!(
+            RedirectLoopDiagnosis::SlotMoved(slot, Some(owner)) => format!(
                 "Each redirect was correct when it was sent: {} took slot {} at {}.",
                 self.name(owner.node),
                 slot.0,
                 owner.since
             ),
-            Diagnosis::SlotMoved(_, None) => {
+            RedirectLoopDiagnosis::SlotMoved(_, None) => {
                 "Each redirect was correct when it was sent.".to_owned()
             }
         }
@@ -180,12 +180,12 @@ impl<'a> Redirects<'a> {
         self.plan.node_name(node)
     }
 
-    fn target(&self, hop: &TrackedHop) -> Option<NodeId> {
+    fn target(&self, hop: &TrackedRedirect) -> Option<NodeId> {
         self.plan.addresses.node(hop.to)
     }
 
     /// Finds a redirect to a name that led the client back to the same node.
-    fn redirect_to_own_name(&self) -> Option<&'a TrackedHop> {
+    fn redirect_to_own_name(&self) -> Option<&'a TrackedRedirect> {
         let mut pairs = self.hops.windows(2);
         let pair = pairs.find(|pair| {
             pair[0].from == pair[1].from && self.plan.dns_name_at(pair[0].to).is_some()
@@ -194,56 +194,60 @@ impl<'a> Redirects<'a> {
     }
 
     /// Returns the consecutive hops in which two nodes redirected to each other.
-    fn back_and_forth(&self) -> impl Iterator<Item = (&'a TrackedHop, &'a TrackedHop)> {
+    fn back_and_forth(&self) -> impl Iterator<Item = (&'a TrackedRedirect, &'a TrackedRedirect)> {
         let pairs = self.hops.windows(2).map(|pair| (&pair[0], &pair[1]));
         pairs.filter(|(one, other)| {
             self.target(one) == Some(other.from) && self.target(other) == Some(one.from)
         })
     }
 
-    fn diagnose_pair(&self, one: &TrackedHop, other: &TrackedHop) -> Option<Diagnosis<'a>> {
-        let in_progress = |hop: &&TrackedHop| hop.belief.failover == FailoverState::InProgress;
+    fn diagnose_pair(
+        &self,
+        one: &TrackedRedirect,
+        other: &TrackedRedirect,
+    ) -> Option<RedirectLoopDiagnosis<'a>> {
+        let in_progress = |hop: &&TrackedRedirect| hop.belief.failover == FailoverState::InProgress;
         if let Some(old) = [one, other].into_iter().find(in_progress) {
             let new = if old.from == one.from { other } else { one };
-            return Some(Diagnosis::HandOver(old.from, new.from));
+            return Some(RedirectLoopDiagnosis::HandOver(old.from, new.from));
         }
-        let is_replica = |hop: &TrackedHop| hop.belief.role == Role::Replica;
+        let is_replica = |hop: &TrackedRedirect| hop.belief.role == Role::Replica;
         // If the first node was promoted in between, the second one redirected correctly.
         let is_promoted = self.state.role_log.was_primary_before(one.from, other.at);
         (is_replica(one) && is_replica(other) && !is_promoted)
-            .then_some(Diagnosis::MutualReplicas(one.from, other.from))
+            .then_some(RedirectLoopDiagnosis::MutualReplicas(one.from, other.from))
     }
 
     /// Diagnoses a chain in which no two nodes were replicas of each other.
-    fn diagnose_role_changes(&self) -> Diagnosis<'a> {
+    fn diagnose_role_changes(&self) -> RedirectLoopDiagnosis<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
         let since = self.issued.unwrap_or(first);
         let changes: Vec<RoleLogEntry> =
             self.state.role_log.changes(since, last).copied().collect();
         if changes.is_empty() {
-            Diagnosis::ReplicaChain
+            RedirectLoopDiagnosis::ReplicaChain
         } else {
-            Diagnosis::RoleChanges(changes)
+            RedirectLoopDiagnosis::RoleChanges(changes)
         }
     }
 
     fn in_cluster(
         &self,
         slot: HashSlot,
-        back: Option<(&TrackedHop, &TrackedHop)>,
-    ) -> Diagnosis<'a> {
-        let asks = |hop: &&TrackedHop| matches!(hop.via, RedirectKind::Ask(_));
+        back: Option<(&TrackedRedirect, &TrackedRedirect)>,
+    ) -> RedirectLoopDiagnosis<'a> {
+        let asks = |hop: &&TrackedRedirect| matches!(hop.via, RedirectKind::Ask(_));
         if let Some(hop) = self.hops.iter().find(asks) {
-            return Diagnosis::SlotMigration(slot, hop.from);
+            return RedirectLoopDiagnosis::SlotMigration(slot, hop.from);
         }
         if let Some((one, other)) = back
             && (one.bounce || self.hops.len() > 2)
         {
-            return Diagnosis::OwnersDisagree(slot, one.from, other.from);
+            return RedirectLoopDiagnosis::OwnersDisagree(slot, one.from, other.from);
         }
         let mut by_hand = self.plan.operators_commands();
         if by_hand.any(|command| matches!(command, Command::ClusterSetSlot(..))) {
-            Diagnosis::SetSlot(slot)
+            RedirectLoopDiagnosis::SetSlot(slot)
         } else {
             self.diagnose_owners(slot)
         }
@@ -251,7 +255,7 @@ impl<'a> Redirects<'a> {
 
     /// Looks for the first redirect to a node that no longer owned the slot when the redirect was
     /// sent.
-    fn diagnose_owners(&self, slot: HashSlot) -> Diagnosis<'a> {
+    fn diagnose_owners(&self, slot: HashSlot) -> RedirectLoopDiagnosis<'a> {
         let owners = self.owners(slot);
         let mut given_since = self.issued.unwrap_or(self.hops[0].at);
         for hop in self.hops {
@@ -267,13 +271,13 @@ impl<'a> Redirects<'a> {
             if let (Some(to), Some(owner)) = (self.target(hop), at_follow)
                 && !possible.any(|owner| owner.node == to)
             {
-                return Diagnosis::LateNews(slot, hop, *owner);
+                return RedirectLoopDiagnosis::LateNews(slot, hop, *owner);
             }
             given_since = hop.at;
         }
         let last = self.hops[self.hops.len() - 1].at;
         let taken = |owner: &&SlotOwner| owner.epoch.is_some() && owner.since <= last;
-        Diagnosis::SlotMoved(slot, owners.iter().rfind(taken).copied())
+        RedirectLoopDiagnosis::SlotMoved(slot, owners.iter().rfind(taken).copied())
     }
 
     /// Returns the successive owners of `slot`. A failover moves all slots of a shard.

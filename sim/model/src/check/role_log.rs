@@ -1,6 +1,6 @@
 //! A log of role changes and election events, from which checks derive the cause of a finding.
 
-use super::primaries::Availability;
+use super::primaries::NodeAvailability;
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
 use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, ServerEvent};
@@ -35,11 +35,11 @@ pub(super) struct RoleLog {
 
 impl RoleLog {
     pub(super) fn observe(&mut self, at: Time, event: &Event) {
-        let (node, became) = if let Some((node, standing)) = Availability::after(event) {
+        let (node, became) = if let Some((node, standing)) = NodeAvailability::after(event) {
             let became = match standing {
-                Availability::Primary => RoleTransition::Primary,
-                Availability::Replica => RoleTransition::Replica,
-                Availability::Gone => RoleTransition::Dead,
+                NodeAvailability::Primary => RoleTransition::Primary,
+                NodeAvailability::Replica => RoleTransition::Replica,
+                NodeAvailability::Gone => RoleTransition::Dead,
             };
             (node, became)
         } else if let Event::Node(node, ServerEvent::Failover { how, .. }) = *event

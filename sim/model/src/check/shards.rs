@@ -10,24 +10,24 @@ pub type Shard = usize;
 
 /// A node's move to another shard.
 #[derive(Copy, Clone, Debug)]
-struct Joined {
+struct ShardMove {
     at: Time,
     node: NodeId,
     shard: Shard,
 }
 
 /// The current and past shards of all nodes.
-pub(super) struct Shards {
+pub(super) struct ShardMembership {
     first: Vec<Shard>,
     now: Vec<Shard>,
-    joined: Vec<Joined>,
+    joined: Vec<ShardMove>,
 }
 
-impl Shards {
-    pub(super) fn new(plan: &Plan) -> Shards {
+impl ShardMembership {
+    pub(super) fn new(plan: &Plan) -> ShardMembership {
         let nodes = (0..plan.nodes.len() as u16).map(NodeId);
         let first: Vec<Shard> = nodes.map(|node| plan.shard_of(node)).collect();
-        Shards {
+        ShardMembership {
             now: first.clone(),
             first,
             joined: Vec::new(),
@@ -47,7 +47,7 @@ impl Shards {
             return None;
         };
         let shard = usize::from(formed_by.0);
-        self.joined.push(Joined { at, node, shard });
+        self.joined.push(ShardMove { at, node, shard });
         let left = std::mem::replace(&mut self.now[usize::from(node.0)], shard);
         Some((node, left))
     }
@@ -71,6 +71,6 @@ impl Shards {
     }
 
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<Joined>(self.joined.len())
+        memory::of_list::<ShardMove>(self.joined.len())
     }
 }

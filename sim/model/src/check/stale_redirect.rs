@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::primaries::Availability;
+use super::primaries::NodeAvailability;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_client::ClientEvent;
@@ -57,9 +57,9 @@ impl Check for StaleRedirect {
         }
         let target = self.plan.addresses.node(to);
         let (cause, was) = match target.map(|node| primaries.of(node)) {
-            Some(Availability::Primary) => return,
-            Some(Availability::Replica) => (Cause::ToReplica, "which was a replica"),
-            Some(Availability::Gone) => (Cause::ToDeadNode, "which was not running"),
+            Some(NodeAvailability::Primary) => return,
+            Some(NodeAvailability::Replica) => (Cause::ToReplica, "which was a replica"),
+            Some(NodeAvailability::Gone) => (Cause::ToDeadNode, "which was not running"),
             None => (Cause::ToNobody, "where no server of the scenario listens"),
         };
         self.met += 1;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::primaries::Availability;
+use super::primaries::NodeAvailability;
 use super::prose::join_with_and;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -14,7 +14,7 @@ use rebound_server::valkey::NodeId;
 
 /// A period in which a shard has several primaries.
 #[derive(Clone, Debug)]
-struct Overlap {
+struct PrimaryOverlap {
     since: Time,
     /// The current primaries.
     now: Vec<NodeId>,
@@ -30,7 +30,7 @@ pub(super) struct TwoPrimaries {
     plan: Arc<Plan>,
     allowed: Duration,
     /// Indexed by shard. There are no more shards than nodes.
-    overlap: Vec<Option<Overlap>>,
+    overlap: Vec<Option<PrimaryOverlap>>,
     /// `true` while any shard has several primaries.
     any: bool,
     /// Indexed by node: the writes that it acknowledged since its shard has had several primaries.
@@ -114,9 +114,9 @@ impl TwoPrimaries {
         let until = gone.map_or(String::new(), |node| {
             let name = self.plan.node_name(*node);
             match state.primaries.of(*node) {
-                Availability::Replica => format!("{name} became a replica"),
-                Availability::Gone => format!("{name} was down"),
-                Availability::Primary => format!("{name} stopped accepting writes"),
+                NodeAvailability::Replica => format!("{name} became a replica"),
+                NodeAvailability::Gone => format!("{name} was down"),
+                NodeAvailability::Primary => format!("{name} stopped accepting writes"),
             }
         });
         self.judge(now, &overlap, &until, findings);
@@ -131,7 +131,7 @@ impl TwoPrimaries {
         newcomer: Option<NodeId>,
     ) {
         let acknowledged = &mut self.acknowledged;
-        let overlap = self.overlap[shard].get_or_insert_with(|| Overlap {
+        let overlap = self.overlap[shard].get_or_insert_with(|| PrimaryOverlap {
             since: now,
             now: Vec::new(),
             all: Vec::new(),
@@ -150,8 +150,8 @@ impl TwoPrimaries {
         self.any = true;
     }
 
-    fn judge(&self, now: Time, overlap: &Overlap, until: &str, findings: &mut Findings) {
-        let Overlap { since, all, .. } = overlap;
+    fn judge(&self, now: Time, overlap: &PrimaryOverlap, until: &str, findings: &mut Findings) {
+        let PrimaryOverlap { since, all, .. } = overlap;
         let lasted = now.since(*since);
         if lasted <= self.allowed {
             return;

@@ -13,7 +13,7 @@ use rebound_server::valkey::{
 
 /// A completed migration, as its target reported it.
 #[derive(Copy, Clone, Debug)]
-struct Taken {
+struct CompletedMigration {
     at: Time,
     by: NodeId,
     from: NodeId,
@@ -22,7 +22,7 @@ struct Taken {
 
 pub(super) struct UndoneMigration {
     plan: Arc<Plan>,
-    taken: Vec<Taken>,
+    taken: Vec<CompletedMigration>,
 }
 
 impl Check for UndoneMigration {
@@ -73,7 +73,7 @@ impl UndoneMigration {
     ) {
         let shards = state.primaries.shards();
         if step == MigrationStep::Succeeds {
-            self.taken.push(Taken {
+            self.taken.push(CompletedMigration {
                 at: now,
                 by: node,
                 from: peer,

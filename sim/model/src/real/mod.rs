@@ -4,7 +4,7 @@
 //! process its [`Input`]s and carries out its [`Effect`]s, as it does for the model. This crate does
 //! no I/O, so `rebound-host` implements the traits.
 //!
-//! [`register`] turns a [`Launcher`] into a [`Behaviour`]. Everything that runs a scenario under a
+//! [`register`] turns a [`ServerLauncher`] into a [`Behaviour`]. Everything that runs a scenario under a
 //! behaviour can therefore run it on real servers.
 
 pub use rebound_scenario::results::RealServersReport;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use rebound_server::valkey::{Behaviour, Binaries, binaries_missing};
 
-use rebound_engine::{Chooser, Duration, Time};
+use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId};
 
 use crate::trace::Event;
@@ -26,7 +26,7 @@ use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
 use rebound_server::sentinel::{InstanceId, SentinelCommand};
 use rebound_server::valkey::{
-    Addr, Command, Dataset, DroppedWrites, ElementLog, Message, Topologies,
+    Addr, ClusterSlotsReplies, Command, Dataset, DroppedWrites, Message, MgetValueTable,
 };
 
 /// Returns the IP address by which real servers know an entry of the plan's address book.
@@ -41,16 +41,20 @@ pub fn simulated_ip(addr: Addr) -> Ipv4Addr {
 }
 
 /// Server binaries that can be started.
-pub trait Launcher: Binaries {
+pub trait ServerLauncher: Binaries {
     /// Prepares the runs of `plan` and registers their random streams. Starts no process.
-    fn prepare(&self, plan: &Arc<Plan>, chooser: &mut Chooser) -> Box<dyn Servers>;
+    fn prepare(
+        &self,
+        plan: &Arc<Plan>,
+        chooser: &mut RandomChooser,
+    ) -> Box<dyn RealServerProcesses>;
 }
 
 /// The concrete type by which [`launcher`] recognizes binaries that can be started.
 #[derive(Debug)]
-struct Launchable(Box<dyn Launcher>);
+struct LaunchableBinaries(Box<dyn ServerLauncher>);
 
-impl Binaries for Launchable {
+impl Binaries for LaunchableBinaries {
     fn builds(&self) -> Vec<ServerBuild> {
         self.0.builds()
     }
@@ -61,23 +65,23 @@ impl Binaries for Launchable {
 }
 
 /// Returns a behaviour under which `launcher` starts all nodes and Sentinels.
-pub fn register(launcher: impl Launcher) -> &'static Behaviour {
-    Behaviour::of_real_servers(Launchable(Box::new(launcher)))
+pub fn register(launcher: impl ServerLauncher) -> &'static Behaviour {
+    Behaviour::of_real_servers(LaunchableBinaries(Box::new(launcher)))
 }
 
 /// Returns the launcher of `behaviour`, or `None` for a modelled version.
 ///
 /// Unwinds with a [`ServerError`] if only stored results name the binaries.
-pub(crate) fn launcher(behaviour: &Behaviour) -> Option<&'static dyn Launcher> {
+pub(crate) fn launcher(behaviour: &Behaviour) -> Option<&'static dyn ServerLauncher> {
     let binaries: &dyn Any = behaviour.binaries()?;
-    match binaries.downcast_ref::<Launchable>() {
-        Some(Launchable(launcher)) => Some(launcher.as_ref()),
+    match binaries.downcast_ref::<LaunchableBinaries>() {
+        Some(LaunchableBinaries(launcher)) => Some(launcher.as_ref()),
         None => resume_unwind(Box::new(ServerError::new(binaries_missing(behaviour.name)))),
     }
 }
 
 /// The real processes of one run after another. Dropping the value kills them.
-pub trait Servers: Send {
+pub trait RealServerProcesses: Send {
     /// Brings the servers into the scenario's initial state, in virtual time before the run.
     ///
     /// # Errors
@@ -119,7 +123,7 @@ pub trait Servers: Send {
     ///
     /// # Errors
     /// If a process fails during the inspection, or its log cannot be saved.
-    fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalState>, ServerError>;
+    fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError>;
 }
 
 /// A socket of a real process. The network keeps it as the cookie of a connection's end.
@@ -139,11 +143,11 @@ pub struct Context<'a> {
     /// The current time.
     pub now: Time,
     /// The source of random choices.
-    pub chooser: &'a mut Chooser,
+    pub chooser: &'a mut RandomChooser,
     /// The values of `MGET` replies.
-    pub elements: &'a mut ElementLog,
+    pub elements: &'a mut MgetValueTable,
     /// The tables of `CLUSTER SLOTS` replies.
-    pub topologies: &'a mut Topologies,
+    pub topologies: &'a mut ClusterSlotsReplies,
     /// The real clients, if they take the place of the scenario's.
     pub external: Option<&'a mut dyn ExternalClients>,
     /// The effects to carry out, in order.
@@ -177,7 +181,7 @@ pub enum Input {
 /// The target of a connection attempt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Destination {
+pub enum ConnectDestination {
     /// A node, its cluster bus port, or a Sentinel.
     Host(HostId),
     /// One of the scenario's `names`, which the world resolves.
@@ -197,7 +201,7 @@ pub enum Effect {
         /// The host that opens it.
         from: HostId,
         /// The host that accepts it.
-        to: Destination,
+        to: ConnectDestination,
         /// `true` if Nagle's algorithm delays the initiator's segments.
         nagle: bool,
     },
@@ -227,7 +231,7 @@ pub enum Effect {
 /// A node at the end of a run.
 #[derive(Debug, Default)]
 #[non_exhaustive]
-pub struct FinalState {
+pub struct FinalNodeState {
     /// The writes that it has, or had when it died.
     pub data: Dataset,
     /// The writes that it has discarded.
@@ -238,7 +242,7 @@ pub struct FinalState {
 
 /// A reason why a run on real servers has no result.
 ///
-/// [`Runner`](crate::Runner)'s methods cannot return an error, so they unwind with this value as
+/// [`ScenarioRunner`](crate::ScenarioRunner)'s methods cannot return an error, so they unwind with this value as
 /// the payload. `rebound-batch` catches it and reports an input error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerError(String);

@@ -110,7 +110,7 @@ mod tests {
     use super::*;
     use crate::trace::Record;
     use rebound_client::{ClientEvent, ClientId, WriteRange, WrittenKeys};
-    use rebound_engine::Chooser;
+    use rebound_engine::RandomChooser;
     use rebound_server::valkey::CommandKind;
 
     fn issued(at: u64, command: u32) -> Record {
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_note_is_hashed_as_its_record_is() {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream("records");
         chooser.reset(1);
         let [mut whole, mut parts] = [TraceHash::default(), TraceHash::default()];
@@ -187,7 +187,7 @@ mod tests {
     /// another, or be a prefix of one.
     #[test]
     fn different_records_have_different_bytes() {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream("records");
         chooser.reset(1);
         let mut draw = |bound: u64| chooser.below(stream, "value", bound);

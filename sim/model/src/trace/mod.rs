@@ -14,7 +14,7 @@ pub use event::{Event, FaultKind, Record};
 pub use hash::TraceHash;
 
 /// A message at the moment when it is sent.
-pub type Sending = rebound_net::Sending<Message>;
+pub type OutgoingMessage = rebound_net::OutgoingMessage<Message>;
 
 /// The level of detail that a [`Sink`] receives. It is read once per run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +44,7 @@ pub trait Sink {
     fn record(&mut self, record: &Record);
 
     /// Receives a message as it is sent, at the level [`TraceLevel::Sendings`].
-    fn sent(&mut self, _: &Sending) {}
+    fn sent(&mut self, _: &OutgoingMessage) {}
 
     /// Receives a line of a real server's log. The line is raw text from the server.
     fn log(&mut self, _at: Time, _host: HostId, _line: &str) {}
@@ -90,7 +90,7 @@ impl<'a> ActiveSink<'a> {
         }
     }
 
-    pub(crate) fn sent(&mut self, sending: &Sending) {
+    pub(crate) fn sent(&mut self, sending: &OutgoingMessage) {
         self.sink.sent(sending);
     }
 }

@@ -5,8 +5,8 @@
 
 use super::nodes::NodeProcess;
 use super::{ActiveRun, Scheduler};
-use rebound_engine::{Chooser, DefaultChoice, StreamId, Time};
-use rebound_net::{ConnId, HostId, Side, TcpEvent};
+use rebound_engine::{DefaultChoice, RandomChooser, StreamId, Time};
+use rebound_net::{ConnId, ConnectionSide, HostId, TcpEvent};
 use rebound_server::valkey::{
     BusDirection, BusInput, BusMessage, Input, Message, NodeId, RandomSource,
 };
@@ -46,13 +46,13 @@ impl BusLinks {
 
 /// A node's random choices, drawn from its own stream.
 pub(super) struct NodeRandom<'a> {
-    chooser: &'a mut Chooser,
+    chooser: &'a mut RandomChooser,
     stream: StreamId,
 }
 
 impl<'a> NodeRandom<'a> {
     #[inline]
-    pub(super) fn of(node: &NodeProcess, chooser: &'a mut Chooser) -> NodeRandom<'a> {
+    pub(super) fn of(node: &NodeProcess, chooser: &'a mut RandomChooser) -> NodeRandom<'a> {
         NodeRandom {
             chooser,
             stream: node.bus.as_ref().map_or(node.run_ids, |bus| bus.stream),
@@ -75,17 +75,17 @@ pub(super) enum BusEvent {
     Closed,
 }
 
-fn way_of(side: Side) -> BusDirection {
+fn way_of(side: ConnectionSide) -> BusDirection {
     match side {
-        Side::Initiator => BusDirection::Out,
-        Side::Acceptor => BusDirection::In,
+        ConnectionSide::Initiator => BusDirection::Out,
+        ConnectionSide::Acceptor => BusDirection::In,
     }
 }
 
-fn side_of(way: BusDirection) -> Side {
+fn side_of(way: BusDirection) -> ConnectionSide {
     match way {
-        BusDirection::Out => Side::Initiator,
-        BusDirection::In => Side::Acceptor,
+        BusDirection::Out => ConnectionSide::Initiator,
+        BusDirection::In => ConnectionSide::Acceptor,
     }
 }
 
@@ -103,7 +103,7 @@ impl ActiveRun<'_> {
     }
 
     /// Returns the node at the other end of a bus connection.
-    fn bus_peer(&self, conn: ConnId, side: Side) -> NodeId {
+    fn bus_peer(&self, conn: ConnId, side: ConnectionSide) -> NodeId {
         let host = self.state.net.host(conn, side.other());
         NodeId((host.0 as usize - self.state.nodes.len()) as u16)
     }
@@ -124,11 +124,13 @@ impl ActiveRun<'_> {
     /// Accepts a bus connection, which replaces an older inbound link from the same peer
     /// (`setClusterNodeToInboundClusterLink`).
     pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, sched: &mut Scheduler) {
-        let peer = self.bus_peer(conn, Side::Acceptor);
+        let peer = self.bus_peer(conn, ConnectionSide::Acceptor);
         let Some(bus) = self.bus(id) else { return };
         if let Some(old) = bus.link_mut(peer, BusDirection::In).replace(conn) {
             let now = sched.now();
-            self.state.net.close(sched, now, old, Side::Acceptor);
+            self.state
+                .net
+                .close(sched, now, old, ConnectionSide::Acceptor);
         }
     }
 
@@ -164,7 +166,7 @@ impl ActiveRun<'_> {
         &mut self,
         id: NodeId,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
         event: BusEvent,
     ) {
         let (peer, way) = (self.bus_peer(conn, side), way_of(side));
@@ -195,7 +197,7 @@ impl ActiveRun<'_> {
         &mut self,
         id: NodeId,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
         event: BusEvent,
         sched: &mut Scheduler,
     ) {

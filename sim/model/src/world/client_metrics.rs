@@ -13,12 +13,12 @@ use std::sync::Arc;
 
 use super::Time;
 use super::blocking_pops::BlockingPops;
-use super::outages::{OutageScope, Outages};
+use super::outages::{ClientOutageTracker, OutageScope};
 use crate::trace::FaultKind;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommand};
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
-use rebound_scenario::results::{GroupTally, ServiceKind};
+use rebound_scenario::results::{ClientGroupTally, ReadOrWrite};
 use rebound_scenario::scenario::{ClientGroup, Plan};
 use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, ServerEvent};
 
@@ -30,7 +30,7 @@ const ROUND_TRIPS: u64 = 4;
 #[derive(Debug)]
 pub(super) struct ClientMetrics {
     plan: Arc<Plan>,
-    groups: Vec<GroupTally>,
+    groups: Vec<ClientGroupTally>,
     /// Indexed by group: the highest latency of a healthy system.
     prompt: Vec<Duration>,
     pub(super) clients: Vec<ClientOutages>,
@@ -49,8 +49,8 @@ struct ClientTotals {
 /// The per-client state that only the slow path needs.
 #[derive(Debug, Default)]
 pub(super) struct ClientOutages {
-    /// Indexed by [`ServiceKind`].
-    outages_by_kind: [Outages; ServiceKind::ALL.len()],
+    /// Indexed by [`ReadOrWrite`].
+    outages_by_kind: [ClientOutageTracker; ReadOrWrite::ALL.len()],
     /// The sorted numbers of open commands that a server has postponed.
     postponed: VecDeque<u32>,
     /// Open commands that the application had to queue before issuing, with their waiting times.
@@ -61,10 +61,10 @@ pub(super) struct ClientOutages {
 
 impl ClientMetrics {
     pub(super) fn new(plan: &Arc<Plan>) -> ClientMetrics {
-        let tally = |group: &ClientGroup| GroupTally {
+        let tally = |group: &ClientGroup| ClientGroupTally {
             name: group.name.clone(),
             clients: u64::from(group.count),
-            ..GroupTally::default()
+            ..ClientGroupTally::default()
         };
         let group_of = |(group, plan): (u16, &ClientGroup)| {
             (0..plan.count).map(move |_| ClientTotals {
@@ -92,7 +92,10 @@ impl ClientMetrics {
         }
         for (client, summary) in self.clients.iter_mut().zip(&mut self.summaries) {
             summary.is_healthy = true;
-            client.outages_by_kind.iter_mut().for_each(Outages::reset);
+            client
+                .outages_by_kind
+                .iter_mut()
+                .for_each(ClientOutageTracker::reset);
             client.postponed.clear();
             client.queued.clear();
             client.pops = BlockingPops::default();
@@ -100,12 +103,12 @@ impl ClientMetrics {
     }
 
     /// Returns the metrics of each group. They are complete once the run has ended.
-    pub(super) fn groups(&self) -> &[GroupTally] {
+    pub(super) fn groups(&self) -> &[ClientGroupTally] {
         &self.groups
     }
 
     /// Returns each client's longest outage of `kind` in nanoseconds, once the run has ended.
-    pub(super) fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
+    pub(super) fn outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
         clients.map(move |client| client.outages_by_kind[kind as usize].longest().as_nanos())
     }
@@ -224,7 +227,7 @@ impl ClientMetrics {
         if prompt {
             let group = &mut self.groups[group];
             group.commands.served += 1;
-            group.service[ServiceKind::of(kind) as usize]
+            group.service[ReadOrWrite::of(kind) as usize]
                 .latencies
                 .add(took.as_nanos());
         }
@@ -259,7 +262,7 @@ impl ClientMetrics {
             summary.is_healthy = client.is_healthy();
             return;
         }
-        let kind = ServiceKind::of(kind);
+        let kind = ReadOrWrite::of(kind);
         group.service[kind as usize].latencies.add(took.as_nanos());
         let issued = Time(now.0 - took.0);
         let outages = &mut client.outages_by_kind[kind as usize];
@@ -288,7 +291,7 @@ impl ClientMetrics {
         if let Some(since) = pop.unserved_since {
             let prompt = !pop.troubled && now.since(since) <= longest;
             let target = OutageScope::of(&self.plan, CommandKind::BlPop, pop.key);
-            client.outages_by_kind[ServiceKind::Write as usize].served(target, since, now, prompt);
+            client.outages_by_kind[ReadOrWrite::Write as usize].served(target, since, now, prompt);
         }
     }
 
@@ -319,7 +322,7 @@ impl ClientMetrics {
         let group = &mut self.groups[usize::from(summary.group)];
         for pending in unfinished {
             group.commands.unfinished += 1;
-            let kind = ServiceKind::of(pending.kind);
+            let kind = ReadOrWrite::of(pending.kind);
             let since = if pending.kind.is_blocking_pop() {
                 let pop = client.pops.take(pending.command);
                 pop.and_then(|pop| pop.unserved_since)
@@ -348,7 +351,10 @@ impl ClientOutages {
     fn is_healthy(&self) -> bool {
         self.postponed.is_empty()
             && self.queued.is_empty()
-            && !self.outages_by_kind.iter().any(Outages::is_ongoing)
+            && !self
+                .outages_by_kind
+                .iter()
+                .any(ClientOutageTracker::is_ongoing)
     }
 
     /// Removes a finished command from `queued`, and returns its waiting time.
@@ -373,7 +379,7 @@ impl ClientOutages {
             && !served
         {
             let since = pop.unserved_since.unwrap_or(now);
-            self.outages_by_kind[ServiceKind::Write as usize].failed(target, since);
+            self.outages_by_kind[ReadOrWrite::Write as usize].failed(target, since);
         }
     }
 }

@@ -3,12 +3,12 @@
 use super::{ActiveRun, Event, Scheduler, set_slot, transmit};
 use rebound_client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
-use rebound_net::{ConnId, HostId, Side, TcpEvent};
-use rebound_server::valkey::{Addr, Message, Reply, Request, Tag};
+use rebound_net::{ConnId, ConnectionSide, HostId, TcpEvent};
+use rebound_server::valkey::{Addr, Message, Reply, Request, RequestTag};
 
 /// A simulated client, with its connections and random streams.
 #[repr(C, align(64))] // What each input needs comes first.
-pub(super) struct ClientPort {
+pub(super) struct SimulatedClient {
     /// The index of its group in the plan.
     pub(super) group: usize,
     /// Indexed by [`ConnSlot`].
@@ -20,10 +20,10 @@ pub(super) struct ClientPort {
     pub(super) client: Client,
 }
 
-impl ClientPort {
+impl SimulatedClient {
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
-        let ClientPort {
+        let SimulatedClient {
             client,
             group: _,
             start,
@@ -47,7 +47,7 @@ impl ActiveRun<'_> {
         &mut self,
         id: ClientId,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         reply: &Reply,
         sched: &mut Scheduler,
     ) {
@@ -107,7 +107,7 @@ impl ActiveRun<'_> {
         let port = &mut state.clients[id.0 as usize];
         port.latest = slot;
         if let Some(conn) = port.slots[slot.0 as usize] {
-            let (end, message) = ((conn, Side::Initiator), Message::Request(request));
+            let (end, message) = ((conn, ConnectionSide::Initiator), Message::Request(request));
             let now = sched.now();
             transmit(&mut state.net, &mut self.sink, now, end, &message, sched);
         }
@@ -124,7 +124,7 @@ impl ActiveRun<'_> {
                 &Effect::Send(slot, request) => self.client_sends(id, slot, request, sched),
                 &Effect::Close(slot) => {
                     if let Some(conn) = state.clients[id.0 as usize].slots[slot.0 as usize].take() {
-                        state.net.close(sched, now, conn, Side::Initiator);
+                        state.net.close(sched, now, conn, ConnectionSide::Initiator);
                     }
                 }
                 &Effect::WakeAt(at) => sched.schedule(at, Event::ClientWake(id).into()),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rebound_client::{ClientEvent, CommandOutcome};
 use rebound_net::{HostId, TcpEvent};
-use rebound_scenario::results::{Bounces, CommandCounts, Hops, Resyncs};
+use rebound_scenario::results::{BounceCounts, CommandCounts, RedirectCounts, ResyncCounts};
 use rebound_server::valkey::{Message, ServerEvent};
 
 /// The buckets of the histogram of redirects per command. The last one is open-ended.
@@ -14,24 +14,24 @@ const HISTOGRAM: usize = 33;
 #[derive(Debug)]
 pub(super) struct RunCounters {
     pub(super) commands: CommandCounts,
-    pub(super) hops: Hops,
-    pub(super) bounces: Bounces,
+    pub(super) hops: RedirectCounts,
+    pub(super) bounces: BounceCounts,
     pub(super) connections: u64,
     /// The number of writes that were executed again on the same dataset.
     pub(super) repeated: u64,
     /// By the replica's host.
-    pub(super) resyncs: BTreeMap<HostId, Resyncs>,
+    pub(super) resyncs: BTreeMap<HostId, ResyncCounts>,
 }
 
 impl Default for RunCounters {
     fn default() -> Self {
         RunCounters {
             commands: CommandCounts::default(),
-            hops: Hops {
+            hops: RedirectCounts {
                 histogram: vec![0; HISTOGRAM],
-                ..Hops::default()
+                ..RedirectCounts::default()
             },
-            bounces: Bounces::default(),
+            bounces: BounceCounts::default(),
             connections: 0,
             repeated: 0,
             resyncs: BTreeMap::new(),

@@ -1,21 +1,24 @@
 //! Dispatch of network events to servers, cluster bus ports, clients and Sentinels.
 
 use super::bus::BusEvent;
-use super::{ActiveRun, HostOwner, Scheduler, set_slot};
+use super::{ActiveRun, HostProcess, Scheduler, set_slot};
 use rebound_client as client;
 use rebound_engine::Time;
 use rebound_net::{
-    CloseReason, ConnId, ConnectFailure, HostId, More, NetEvent, Notice, Side, TcpEvent,
+    CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivals, NetEvent,
+    NetworkNotification, TcpEvent,
 };
 use rebound_scenario::scenario::Trigger;
 use rebound_server::sentinel;
-use rebound_server::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
+use rebound_server::valkey::{
+    ConnSlot, ErrorKind, Input, Message, PrimaryLinkId, Reply, RequestTag,
+};
 
 /// The receiving end of a connection.
 #[derive(Copy, Clone)]
-struct Inbound {
+struct ReceivingEndpoint {
     conn: ConnId,
-    side: Side,
+    side: ConnectionSide,
     from: HostId,
     to: HostId,
     /// The number by which the receiver knows the connection.
@@ -24,9 +27,9 @@ struct Inbound {
 
 impl ActiveRun<'_> {
     #[inline(always)]
-    fn inbound(&self, conn: ConnId, side: Side) -> Inbound {
+    fn inbound(&self, conn: ConnId, side: ConnectionSide) -> ReceivingEndpoint {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
-        Inbound {
+        ReceivingEndpoint {
             conn,
             side,
             from,
@@ -45,60 +48,69 @@ impl ActiveRun<'_> {
 
     /// Passes a network notice to a modelled process.
     #[inline(always)]
-    pub(super) fn notice(&mut self, notice: Notice, sched: &mut Scheduler) {
+    pub(super) fn notice(&mut self, notice: NetworkNotification, sched: &mut Scheduler) {
         match notice {
-            Notice::Arrivals(conn, side) => self.arrivals(conn, side, sched),
-            Notice::Accepted(conn) => self.accepted(conn, sched),
-            Notice::Connected(conn) => self.connected(conn, sched),
-            Notice::ConnectFailed(conn, why) => self.connect_failed(conn, why, sched),
+            NetworkNotification::Arrivals(conn, side) => self.arrivals(conn, side, sched),
+            NetworkNotification::Accepted(conn) => self.accepted(conn, sched),
+            NetworkNotification::Connected(conn) => self.connected(conn, sched),
+            NetworkNotification::ConnectFailed(conn, why) => self.connect_failed(conn, why, sched),
         }
     }
 
     /// Offers an accepted connection to its server, which closes it if `maxclients` is reached.
     fn accepted(&mut self, conn: ConnId, sched: &mut Scheduler) {
-        let peer = self.state.net.host(conn, Side::Initiator);
-        let host = self.state.net.host(conn, Side::Acceptor);
+        let peer = self.state.net.host(conn, ConnectionSide::Initiator);
+        let host = self.state.net.host(conn, ConnectionSide::Acceptor);
         match self.owner_of(host) {
-            HostOwner::Bus(id) => return self.bus_accepts(id, conn, sched),
-            HostOwner::Sentinel(id) => return self.sentinel_accepts(id, conn),
-            HostOwner::Node(_) | HostOwner::Client(_) => {}
+            HostProcess::Bus(id) => return self.bus_accepts(id, conn, sched),
+            HostProcess::Sentinel(id) => return self.sentinel_accepts(id, conn),
+            HostProcess::Node(_) | HostProcess::Client(_) => {}
         }
         let node = &mut self.state.nodes[host.0 as usize];
         match node.server.accept(peer, &node.config) {
             Some(slot) => {
                 set_slot(&mut node.slots, slot.0, conn);
-                self.state.net.set_cookie(conn, Side::Acceptor, slot.0);
+                self.state
+                    .net
+                    .set_cookie(conn, ConnectionSide::Acceptor, slot.0);
             }
             None => {
                 let now = sched.now();
                 // `acceptCommonHandler` (8.0.1, networking.c); simulated clients ignore it.
-                if self.external.is_some() && matches!(self.owner_of(peer), HostOwner::Client(_)) {
-                    let (tag, reply) = (Tag::PUSHED, Reply::Error(ErrorKind::MaxClients));
+                if self.external.is_some() && matches!(self.owner_of(peer), HostProcess::Client(_))
+                {
+                    let (tag, reply) = (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients));
                     let message = Message::Reply { tag, reply };
-                    self.transmit(now, (conn, Side::Acceptor), message, sched);
+                    self.transmit(now, (conn, ConnectionSide::Acceptor), message, sched);
                 }
-                self.state.net.close(sched, now, conn, Side::Acceptor);
+                self.state
+                    .net
+                    .close(sched, now, conn, ConnectionSide::Acceptor);
             }
         }
     }
 
     fn connected(&mut self, conn: ConnId, sched: &mut Scheduler) {
-        let (to, from, cookie) = self.state.net.receiver(conn, Side::Initiator);
+        let (to, from, cookie) = self.state.net.receiver(conn, ConnectionSide::Initiator);
         self.emit_tcp(TcpEvent::Connected { conn, from, to }, sched);
         match self.owner_of(from) {
-            HostOwner::Node(id) => {
-                let connected = Input::LinkConnected(LinkNo(cookie));
+            HostProcess::Node(id) => {
+                let connected = Input::LinkConnected(PrimaryLinkId(cookie));
                 self.node(id).server.deliver(connected);
                 self.node_ready(id, sched);
             }
-            HostOwner::Bus(id) => {
-                self.bus_input(id, conn, Side::Initiator, BusEvent::Connected, sched)
-            }
-            HostOwner::Client(id) => {
+            HostProcess::Bus(id) => self.bus_input(
+                id,
+                conn,
+                ConnectionSide::Initiator,
+                BusEvent::Connected,
+                sched,
+            ),
+            HostProcess::Client(id) => {
                 let slot = client::ConnSlot(cookie);
                 self.client_input(id, client::Input::Connected(slot), sched);
             }
-            HostOwner::Sentinel(id) => {
+            HostProcess::Sentinel(id) => {
                 let slot = sentinel::ConnSlot(cookie);
                 self.sentinel_input(id, sentinel::Input::Connected(slot), sched);
             }
@@ -106,31 +118,32 @@ impl ActiveRun<'_> {
     }
 
     fn connect_failed(&mut self, conn: ConnId, why: ConnectFailure, sched: &mut Scheduler) {
-        let (to, from, cookie) = self.state.net.receiver(conn, Side::Initiator);
+        let (to, from, cookie) = self.state.net.receiver(conn, ConnectionSide::Initiator);
         self.emit_tcp(TcpEvent::ConnectFailed { from, to, why }, sched);
         match self.owner_of(from) {
-            HostOwner::Node(id) => {
+            HostProcess::Node(id) => {
                 let node = self.node(id);
-                node.forget_link(LinkNo(cookie));
-                node.server.deliver(Input::LinkFailed(LinkNo(cookie), why));
+                node.forget_link(PrimaryLinkId(cookie));
+                node.server
+                    .deliver(Input::LinkFailed(PrimaryLinkId(cookie), why));
                 self.node_ready(id, sched);
             }
-            HostOwner::Bus(id) => {
-                self.bus_input(id, conn, Side::Initiator, BusEvent::Failed, sched)
+            HostProcess::Bus(id) => {
+                self.bus_input(id, conn, ConnectionSide::Initiator, BusEvent::Failed, sched)
             }
-            HostOwner::Client(id) => {
+            HostProcess::Client(id) => {
                 let slot = client::ConnSlot(cookie);
                 self.forget_client_slot(id, slot);
                 self.client_input(id, client::Input::ConnectFailed(slot, why), sched);
             }
-            HostOwner::Sentinel(id) => {
+            HostProcess::Sentinel(id) => {
                 self.sentinel_disconnected(id, sentinel::ConnSlot(cookie), sched)
             }
         }
     }
 
     /// Delivers everything that has arrived at one end of a connection.
-    fn arrivals(&mut self, conn: ConnId, side: Side, sched: &mut Scheduler) {
+    fn arrivals(&mut self, conn: ConnId, side: ConnectionSide, sched: &mut Scheduler) {
         let end = self.inbound(conn, side);
         while let Some((received, more)) = self.state.net.receive(sched, conn, side) {
             match received {
@@ -139,7 +152,7 @@ impl ActiveRun<'_> {
                 }
                 Err(how) => self.closed(end, how, sched),
             }
-            if more == More::No {
+            if more == MoreArrivals::No {
                 break;
             }
         }
@@ -151,9 +164,9 @@ impl ActiveRun<'_> {
     #[inline(never)]
     pub(super) fn arrives<const AT_ACCEPTOR: bool>(&mut self, conn: ConnId, sched: &mut Scheduler) {
         let side = if AT_ACCEPTOR {
-            Side::Acceptor
+            ConnectionSide::Acceptor
         } else {
-            Side::Initiator
+            ConnectionSide::Initiator
         };
         let end = self.inbound(conn, side);
         let Some((sent_at, message)) = self.state.net.receive_single(sched, conn, side) else {
@@ -167,12 +180,12 @@ impl ActiveRun<'_> {
     #[inline(always)]
     fn deliver(
         &mut self,
-        end: Inbound,
+        end: ReceivingEndpoint,
         sent_at: Time,
         message: Message,
         sched: &mut Scheduler,
-    ) -> HostOwner {
-        let Inbound {
+    ) -> HostProcess {
+        let ReceivingEndpoint {
             conn,
             side,
             from,
@@ -190,42 +203,42 @@ impl ActiveRun<'_> {
         (state.recorder).record_net(&mut self.sink, sched.now(), &delivered);
         let owner = state.owner_of(to);
         match (owner, &message) {
-            (HostOwner::Node(id), _) => {
+            (HostProcess::Node(id), _) => {
                 let node = &mut state.nodes[usize::from(id.0)];
                 if let Some(awaited) = node.receive(side, cookie, &message) {
                     self.trigger(Trigger::Receives(id, awaited), sched);
                 }
             }
-            (HostOwner::Client(id), &Message::Reply { tag, ref reply }) => {
+            (HostProcess::Client(id), &Message::Reply { tag, ref reply }) => {
                 self.client_reply(id, client::ConnSlot(cookie), tag, reply, sched);
             }
-            (HostOwner::Bus(id), &Message::Bus(message)) => {
+            (HostProcess::Bus(id), &Message::Bus(message)) => {
                 self.queue_bus_event(id, conn, side, BusEvent::Message(message));
             }
-            (HostOwner::Sentinel(id), &Message::Reply { tag, reply }) => {
+            (HostProcess::Sentinel(id), &Message::Reply { tag, reply }) => {
                 let slot = sentinel::ConnSlot(cookie);
                 self.sentinel_input(id, sentinel::Input::Reply(slot, tag, reply), sched);
             }
-            (HostOwner::Sentinel(id), &Message::Request(request)) => {
-                let slot = sentinel::PeerSlot(cookie);
+            (HostProcess::Sentinel(id), &Message::Request(request)) => {
+                let slot = sentinel::IncomingConnSlot(cookie);
                 self.sentinel_input(id, sentinel::Input::Request(slot, request), sched);
             }
-            (HostOwner::Client(_) | HostOwner::Bus(_) | HostOwner::Sentinel(_), _) => {}
+            (HostProcess::Client(_) | HostProcess::Bus(_) | HostProcess::Sentinel(_), _) => {}
         }
         owner
     }
 
     /// Starts a server's turn after the last delivery, so that it reads them all at once.
     #[inline]
-    fn all_arrived(&mut self, at: HostOwner, sched: &mut Scheduler) {
+    fn all_arrived(&mut self, at: HostProcess, sched: &mut Scheduler) {
         match at {
-            HostOwner::Node(id) | HostOwner::Bus(id) => self.node_ready(id, sched),
-            HostOwner::Client(_) | HostOwner::Sentinel(_) => {}
+            HostProcess::Node(id) | HostProcess::Bus(id) => self.node_ready(id, sched),
+            HostProcess::Client(_) | HostProcess::Sentinel(_) => {}
         }
     }
 
-    fn closed(&mut self, end: Inbound, how: CloseReason, sched: &mut Scheduler) {
-        let Inbound {
+    fn closed(&mut self, end: ReceivingEndpoint, how: CloseReason, sched: &mut Scheduler) {
+        let ReceivingEndpoint {
             conn,
             side,
             from,
@@ -240,7 +253,7 @@ impl ActiveRun<'_> {
         };
         self.emit_tcp(closed, sched);
         match (self.owner_of(to), side) {
-            (HostOwner::Node(id), Side::Acceptor) => {
+            (HostProcess::Node(id), ConnectionSide::Acceptor) => {
                 let node = self.node(id);
                 let slot = ConnSlot(cookie);
                 if let Some(conn) = node.slots.get_mut(cookie as usize) {
@@ -251,22 +264,23 @@ impl ActiveRun<'_> {
                 }
                 node.server.deliver(Input::Closed(slot, how));
             }
-            (HostOwner::Node(id), Side::Initiator) => {
+            (HostProcess::Node(id), ConnectionSide::Initiator) => {
                 let node = self.node(id);
-                node.forget_link(LinkNo(cookie));
-                node.server.deliver(Input::LinkClosed(LinkNo(cookie)));
+                node.forget_link(PrimaryLinkId(cookie));
+                node.server
+                    .deliver(Input::LinkClosed(PrimaryLinkId(cookie)));
             }
-            (HostOwner::Bus(id), _) => self.queue_bus_event(id, conn, side, BusEvent::Closed),
-            (HostOwner::Client(id), _) => {
+            (HostProcess::Bus(id), _) => self.queue_bus_event(id, conn, side, BusEvent::Closed),
+            (HostProcess::Client(id), _) => {
                 let slot = client::ConnSlot(cookie);
                 self.forget_client_slot(id, slot);
                 self.client_input(id, client::Input::Closed(slot, how), sched);
             }
-            (HostOwner::Sentinel(id), Side::Initiator) => {
+            (HostProcess::Sentinel(id), ConnectionSide::Initiator) => {
                 self.sentinel_disconnected(id, sentinel::ConnSlot(cookie), sched);
             }
-            (HostOwner::Sentinel(id), Side::Acceptor) => {
-                self.sentinel_left(id, sentinel::PeerSlot(cookie), sched);
+            (HostProcess::Sentinel(id), ConnectionSide::Acceptor) => {
+                self.sentinel_left(id, sentinel::IncomingConnSlot(cookie), sched);
             }
         }
     }

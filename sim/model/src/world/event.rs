@@ -4,7 +4,7 @@
 //! store forwarding on every event. Two plain words travel in registers.
 
 use rebound_client::ClientId;
-use rebound_net::{ConnId, HostId, NetEvent, Side};
+use rebound_net::{ConnId, ConnectionSide, HostId, NetEvent};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::NodeId;
 
@@ -72,10 +72,18 @@ impl From<NetEvent> for PackedEvent {
     #[inline]
     fn from(event: NetEvent) -> PackedEvent {
         let (tag, conn) = match event {
-            NetEvent::Arrives(conn, Side::Initiator) => (EventTag::ArrivesAtInitiator, conn),
-            NetEvent::Arrives(conn, Side::Acceptor) => (EventTag::ArrivesAtAcceptor, conn),
-            NetEvent::RetriesOver(conn, Side::Initiator) => (EventTag::InitiatorsRetriesOver, conn),
-            NetEvent::RetriesOver(conn, Side::Acceptor) => (EventTag::AcceptorsRetriesOver, conn),
+            NetEvent::Arrives(conn, ConnectionSide::Initiator) => {
+                (EventTag::ArrivesAtInitiator, conn)
+            }
+            NetEvent::Arrives(conn, ConnectionSide::Acceptor) => {
+                (EventTag::ArrivesAtAcceptor, conn)
+            }
+            NetEvent::RetriesOver(conn, ConnectionSide::Initiator) => {
+                (EventTag::InitiatorsRetriesOver, conn)
+            }
+            NetEvent::RetriesOver(conn, ConnectionSide::Acceptor) => {
+                (EventTag::AcceptorsRetriesOver, conn)
+            }
             NetEvent::SynArrives(conn) => (EventTag::SynArrives, conn),
             NetEvent::SynAnswered(conn) => (EventTag::SynAnswered, conn),
             NetEvent::SynGivenUp(conn) => (EventTag::SynGivenUp, conn),
@@ -124,13 +132,17 @@ impl PackedEvent {
             generation: (self.payload >> 32) as u32,
         };
         match self.tag {
-            EventTag::ArrivesAtInitiator => Event::Net(NetEvent::Arrives(conn, Side::Initiator)),
-            EventTag::ArrivesAtAcceptor => Event::Net(NetEvent::Arrives(conn, Side::Acceptor)),
+            EventTag::ArrivesAtInitiator => {
+                Event::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator))
+            }
+            EventTag::ArrivesAtAcceptor => {
+                Event::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor))
+            }
             EventTag::InitiatorsRetriesOver => {
-                Event::Net(NetEvent::RetriesOver(conn, Side::Initiator))
+                Event::Net(NetEvent::RetriesOver(conn, ConnectionSide::Initiator))
             }
             EventTag::AcceptorsRetriesOver => {
-                Event::Net(NetEvent::RetriesOver(conn, Side::Acceptor))
+                Event::Net(NetEvent::RetriesOver(conn, ConnectionSide::Acceptor))
             }
             EventTag::SynArrives => Event::Net(NetEvent::SynArrives(conn)),
             EventTag::SynAnswered => Event::Net(NetEvent::SynAnswered(conn)),
@@ -179,7 +191,7 @@ mod tests {
             Event::SentinelReady(SentinelId(0), 1),
             Event::SentinelBoot(SentinelId(u8::MAX)),
         ];
-        for side in [Side::Initiator, Side::Acceptor] {
+        for side in [ConnectionSide::Initiator, ConnectionSide::Acceptor] {
             events.push(Event::Net(NetEvent::Arrives(conn, side)));
             events.push(Event::Net(NetEvent::RetriesOver(conn, side)));
         }

@@ -3,20 +3,20 @@
 use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_client::{ClientId, ConnSlot, Effect, Input};
-use rebound_net::{ConnId, ConnectFailure, Side, TcpEvent};
+use rebound_net::{ConnId, ConnectFailure, ConnectionSide, TcpEvent};
 use rebound_scenario::scenario::external_clients::{Effects, ExternalClients};
 use rebound_server::valkey::{Addr, Message, Module};
 
 /// The external clients of a run, with their connections.
-pub(super) struct ExternalClientPort<'a> {
+pub(super) struct ExternalClientConnections<'a> {
     pub(super) external: &'a mut dyn ExternalClients,
     /// Indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
 }
 
-impl<'a> ExternalClientPort<'a> {
-    pub(super) fn new(external: &'a mut dyn ExternalClients) -> ExternalClientPort<'a> {
-        ExternalClientPort {
+impl<'a> ExternalClientConnections<'a> {
+    pub(super) fn new(external: &'a mut dyn ExternalClients) -> ExternalClientConnections<'a> {
+        ExternalClientConnections {
             external,
             slots: Vec::new(),
         }
@@ -57,12 +57,14 @@ impl ActiveRun<'_> {
                 Effect::Send(slot, request) => {
                     if let Some(conn) = port.slots[slot.0 as usize] {
                         let message = Message::Request(request);
-                        self.transmit(now, (conn, Side::Initiator), message, sched);
+                        self.transmit(now, (conn, ConnectionSide::Initiator), message, sched);
                     }
                 }
                 Effect::Close(slot) => {
                     if let Some(conn) = port.slots[slot.0 as usize].take() {
-                        self.state.net.close(sched, now, conn, Side::Initiator);
+                        self.state
+                            .net
+                            .close(sched, now, conn, ConnectionSide::Initiator);
                     }
                 }
                 Effect::Note(note) => self.emit(now, &TraceEvent::Client(client, note)),

@@ -3,8 +3,8 @@
 use super::{ActiveRun, Event, Scheduler};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
-use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
-use rebound_net::{Direction, HostId, Side};
+use rebound_engine::{Duration, RandomChooser, StreamId, StreamName, Time};
+use rebound_net::{ConnectionSide, Direction, HostId};
 use rebound_scenario::scenario::{Action, PathFault, Paths, Plan, fault_names};
 use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::{BusDirection, NodeId};
@@ -58,7 +58,12 @@ pub struct RandomFault {
 
 /// Draws the plan's random faults. Each takes three draws from its own stream whether it occurs or
 /// not, so that none shifts the draws of another.
-fn draw(plan: &Plan, chooser: &mut Chooser, streams: &[StreamId], drawn: &mut Vec<RandomFault>) {
+fn draw(
+    plan: &Plan,
+    chooser: &mut RandomChooser,
+    streams: &[StreamId],
+    drawn: &mut Vec<RandomFault>,
+) {
     let mut left = plan.faults.budget;
     drawn.clear();
     for (spec, stream) in plan.faults.specs.iter().zip(streams) {
@@ -78,7 +83,7 @@ fn draw(plan: &Plan, chooser: &mut Chooser, streams: &[StreamId], drawn: &mut Ve
 }
 
 /// Registers one random stream per fault.
-pub(super) fn fault_streams(plan: &Plan, chooser: &mut Chooser) -> Vec<StreamId> {
+pub(super) fn fault_streams(plan: &Plan, chooser: &mut RandomChooser) -> Vec<StreamId> {
     let names = fault_names(plan).into_iter().enumerate();
     let names = names.map(|(n, name)| StreamName::from(format!("fault/{n}")).called(&name));
     names.map(|name| chooser.stream(name)).collect()
@@ -86,7 +91,7 @@ pub(super) fn fault_streams(plan: &Plan, chooser: &mut Chooser) -> Vec<StreamId>
 
 /// Returns the draws of `seed` for the plan's random faults, in the plan's order.
 pub fn random_faults(plan: &Plan, seed: u64) -> Vec<RandomFault> {
-    let mut chooser = Chooser::default();
+    let mut chooser = RandomChooser::default();
     let streams = fault_streams(plan, &mut chooser);
     chooser.reset(seed);
     if let Some(choices) = &plan.choices {
@@ -224,7 +229,9 @@ impl ActiveRun<'_> {
                 self.state.nodes[usize::from(id.0)].down += 1;
                 for host in self.hosts_of(id) {
                     self.state.net.set_host_up(sched, host, false);
-                    self.state.net.abort_all(sched, host, |_, _: Side| {});
+                    self.state
+                        .net
+                        .abort_all(sched, host, |_, _: ConnectionSide| {});
                 }
                 self.forget_process(id);
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
@@ -312,7 +319,9 @@ impl ActiveRun<'_> {
     fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
         for host in self.hosts_of(id) {
             self.state.net.listen(host, false);
-            self.state.net.abort_all(sched, host, |_, _: Side| {});
+            self.state
+                .net
+                .abort_all(sched, host, |_, _: ConnectionSide| {});
         }
         self.forget_process(id);
     }
@@ -328,9 +337,9 @@ impl ActiveRun<'_> {
     pub(super) fn exits(&mut self, id: NodeId, at: Time, sched: &mut Scheduler) {
         let node = self.node(id);
         let accepted = std::mem::take(&mut node.slots).into_iter().flatten();
-        let accepted = accepted.map(|conn| (conn, Side::Acceptor));
+        let accepted = accepted.map(|conn| (conn, ConnectionSide::Acceptor));
         let opened = std::mem::take(&mut node.links).into_iter();
-        let opened = opened.map(|(_, conn)| (conn, Side::Initiator));
+        let opened = opened.map(|(_, conn)| (conn, ConnectionSide::Initiator));
         for (conn, side) in accepted.chain(opened) {
             self.state.net.close(sched, at, conn, side);
         }

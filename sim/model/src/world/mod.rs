@@ -29,28 +29,28 @@ mod warm_up;
 #[doc(hidden)]
 pub use crate::compat::world::*;
 pub use faults::{RandomFault, random_faults};
-pub use runner::Runner;
+pub use runner::ScenarioRunner;
 pub use setup::client_specs;
 
 use std::sync::Arc;
 
-use self::clients::ClientPort;
+use self::clients::SimulatedClient;
 use self::event::{Event, PackedEvent};
-use self::external_clients::ExternalClientPort;
+use self::external_clients::ExternalClientConnections;
 use self::faults::ActivePathFault;
 use self::nodes::NodeProcess;
 use self::real::RealServers;
-use self::recorder::Recorder;
-use self::sentinel::SentinelPort;
-use self::timeline::PendingStep;
-use crate::trace::{ActiveSink, Event as TraceEvent, Sending};
+use self::recorder::TraceRecorder;
+use self::sentinel::SimulatedSentinel;
+use self::timeline::PendingTimelineStep;
+use crate::trace::{ActiveSink, Event as TraceEvent, OutgoingMessage};
 use rebound_client::{self as client, ClientId, ClientSpec};
 use rebound_engine::prefetch::Stage;
-use rebound_engine::{Chooser, Phase, StreamId, Time};
-use rebound_net::{ConnId, HostId, NetEvent, Network, Side, TcpEvent};
+use rebound_engine::{Phase, RandomChooser, StreamId, Time};
+use rebound_net::{ConnId, ConnectionSide, HostId, NetEvent, Network, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{self as sentinel_model, HelloLog, SentinelId};
-use rebound_server::valkey::{self, Behaviour, Message, NodeId, Payloads, WriteId};
+use rebound_server::valkey::{self, Behaviour, Message, MessagePayloads, NodeId, WriteId};
 
 /// The scheduler of a run.
 pub(crate) type Scheduler = rebound_engine::Scheduler<PackedEvent>;
@@ -64,17 +64,17 @@ pub(crate) struct WorldState {
     servers: u32,
     nodes: Vec<NodeProcess>,
     /// The targets of the scenario's DNS names.
-    names: Vec<names::NameTargets>,
+    names: Vec<names::DnsTargets>,
     /// Empty if the clients are external.
-    clients: Vec<ClientPort>,
+    clients: Vec<SimulatedClient>,
     specs: Vec<ClientSpec>,
-    sentinels: Vec<SentinelPort>,
+    sentinels: Vec<SimulatedSentinel>,
     hellos: HelloLog,
     /// The Sentinel that was elected last.
     leader: Option<SentinelId>,
-    payloads: Payloads,
+    payloads: MessagePayloads,
     next_write: WriteId,
-    waiting: Vec<PendingStep>,
+    waiting: Vec<PendingTimelineStep>,
     active: Vec<ActivePathFault>,
     /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
@@ -82,7 +82,7 @@ pub(crate) struct WorldState {
     drawn: Vec<RandomFault>,
     fault_streams: Vec<StreamId>,
     healed: bool,
-    recorder: Recorder,
+    recorder: TraceRecorder,
     node_effects: Vec<valkey::Effect>,
     client_effects: Vec<client::Effect>,
     sentinel_effects: Vec<sentinel_model::Effect>,
@@ -96,7 +96,7 @@ pub(crate) struct WorldState {
 pub(crate) struct ActiveRun<'a> {
     state: &'a mut WorldState,
     sink: ActiveSink<'a>,
-    external: Option<ExternalClientPort<'a>>,
+    external: Option<ExternalClientConnections<'a>>,
 }
 
 /// [`ActiveRun::transmit`] with split borrows, for a message that is stored in the world's state.
@@ -105,13 +105,13 @@ fn transmit(
     net: &mut Network<Message>,
     sink: &mut ActiveSink<'_>,
     at: Time,
-    (conn, side): (ConnId, Side),
+    (conn, side): (ConnId, ConnectionSide),
     message: &Message,
     sched: &mut Scheduler,
 ) {
     if sink.wants_sendings() && net.can_send(conn, side) {
         let (from, to, _) = net.receiver(conn, side.other());
-        sink.sent(&Sending {
+        sink.sent(&OutgoingMessage {
             at: at.max(sched.now()),
             conn,
             from,
@@ -142,13 +142,19 @@ impl ActiveRun<'_> {
 
     /// Sends a message from one end of a connection, and reports it to a sink that wants sends.
     #[inline(never)]
-    fn transmit(&mut self, at: Time, end: (ConnId, Side), message: Message, sched: &mut Scheduler) {
+    fn transmit(
+        &mut self,
+        at: Time,
+        end: (ConnId, ConnectionSide),
+        message: Message,
+        sched: &mut Scheduler,
+    ) {
         let (net, sink) = (&mut self.state.net, &mut self.sink);
         transmit(net, sink, at, end, &message, sched);
     }
 
     #[inline]
-    fn owner_of(&self, host: HostId) -> HostOwner {
+    fn owner_of(&self, host: HostId) -> HostProcess {
         self.state.owner_of(host)
     }
 }
@@ -156,18 +162,18 @@ impl ActiveRun<'_> {
 impl WorldState {
     /// Maps a host to its owner. Hosts are numbered as nodes, bus ports, Sentinels, then clients.
     #[inline]
-    fn owner_of(&self, host: HostId) -> HostOwner {
+    fn owner_of(&self, host: HostId) -> HostProcess {
         let nodes = self.nodes.len() as u32;
         if host.0 < nodes {
-            return HostOwner::Node(NodeId(host.0 as u16));
+            return HostProcess::Node(NodeId(host.0 as u16));
         }
         if let Some(client) = host.0.checked_sub(self.servers) {
-            return HostOwner::Client(ClientId(client));
+            return HostProcess::Client(ClientId(client));
         }
         let sentinels = self.sentinels.len() as u32;
         match host.0.checked_sub(self.servers - sentinels) {
-            Some(sentinel) => HostOwner::Sentinel(SentinelId(sentinel as u8)),
-            None => HostOwner::Bus(NodeId((host.0 - nodes) as u16)),
+            Some(sentinel) => HostProcess::Sentinel(SentinelId(sentinel as u8)),
+            None => HostProcess::Bus(NodeId((host.0 - nodes) as u16)),
         }
     }
 }
@@ -175,7 +181,7 @@ impl WorldState {
 /// The process behind a network host.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u64)] // A smaller one is packed into a register, only to be unpacked again.
-enum HostOwner {
+enum HostProcess {
     Node(NodeId),
     /// A node's cluster bus port.
     Bus(NodeId),
@@ -190,10 +196,10 @@ impl rebound_engine::World for ActiveRun<'_> {
     fn handle(&mut self, event: PackedEvent, sched: &mut Scheduler) {
         match event.unpack() {
             Event::Net(event) if self.is_real() => self.real_net_event(event, sched),
-            Event::Net(NetEvent::Arrives(conn, Side::Acceptor)) => {
+            Event::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor)) => {
                 self.arrives::<true>(conn, sched)
             }
-            Event::Net(NetEvent::Arrives(conn, Side::Initiator)) => {
+            Event::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator)) => {
                 self.arrives::<false>(conn, sched)
             }
             Event::Net(event) => self.net_event(event, sched),
@@ -236,7 +242,7 @@ impl rebound_engine::World for ActiveRun<'_> {
     }
 
     #[inline]
-    fn prefetch(&self, event: PackedEvent, stage: Stage, chooser: &Chooser) {
+    fn prefetch(&self, event: PackedEvent, stage: Stage, chooser: &RandomChooser) {
         self.state.prefetch(event.unpack(), stage, chooser);
     }
 

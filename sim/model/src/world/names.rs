@@ -8,15 +8,15 @@ use rebound_server::valkey::{Addr, NodeId, ProcessEvent, ServerEvent};
 
 /// The nodes to which a name resolves, in round-robin order.
 #[derive(Clone, Debug, Default)]
-pub(super) struct NameTargets {
+pub(super) struct DnsTargets {
     to: Vec<NodeId>,
     /// The number of connections made through the name.
     connections: usize,
 }
 
-impl NameTargets {
-    pub(super) fn to(nodes: &[NodeId]) -> NameTargets {
-        NameTargets {
+impl DnsTargets {
+    pub(super) fn to(nodes: &[NodeId]) -> DnsTargets {
+        DnsTargets {
             to: nodes.to_vec(),
             connections: 0,
         }
@@ -38,7 +38,7 @@ impl ActiveRun<'_> {
 
     /// Repoints the name at `index` to `nodes`.
     pub(super) fn point(&mut self, index: usize, nodes: &[NodeId], sched: &Scheduler) {
-        self.state.names[index] = NameTargets::to(nodes);
+        self.state.names[index] = DnsTargets::to(nodes);
         let name = Addr((self.state.nodes.len() + index) as u16);
         for node in nodes {
             let reached = ServerEvent::Process(ProcessEvent::ReachedBy { name });

@@ -11,19 +11,19 @@
 //! those, and truncates the vector to its previous length.
 
 use super::bus::{BusLinks, NodeRandom};
-use super::external_clients::ExternalClientPort;
+use super::external_clients::ExternalClientConnections;
 use super::prefetch::EFFECTS_AHEAD;
 use super::{ActiveRun, Event, Scheduler, WorldState, transmit};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, StreamId, Time};
-use rebound_net::{ConnId, ConnectFailure, HostId, Side, TcpEvent};
+use rebound_net::{ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{
-    Addr, AddressBook, Behaviour, Command, CommandKind, Config, ConnSlot, Effect, FailoverState,
-    HostClock, Input, LinkNo, Message, NodeId, Reply, Request, Role, Server, ServerEvent,
-    StartMode, Tag, Turn,
+    Addr, AddressBook, Behaviour, Command, CommandKind, Config, ConnSlot, Effect, EventLoopTurn,
+    FailoverState, HostClock, Input, Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag,
+    Role, Server, ServerEvent, StartMode,
 };
 
 /// A simulated server, with the state of its process and its host.
@@ -56,7 +56,7 @@ pub(super) struct NodeProcess {
     /// The accepted connections, indexed by [`ConnSlot`].
     pub(super) slots: Vec<Option<ConnId>>,
     /// The outgoing connections: to its primary, and to the targets of slot migrations.
-    pub(super) links: Vec<(LinkNo, ConnId)>,
+    pub(super) links: Vec<(PrimaryLinkId, ConnId)>,
     /// `None` for a standalone server.
     pub(super) bus: Option<BusLinks>,
     /// The random stream for the `run_id` of a standalone server.
@@ -77,7 +77,7 @@ impl NodeProcess {
         self.alive || self.begun <= now
     }
 
-    fn link(&self, link: LinkNo) -> Option<ConnId> {
+    fn link(&self, link: PrimaryLinkId) -> Option<ConnId> {
         let mut links = self.links.iter();
         links
             .find(|(number, _)| *number == link)
@@ -85,7 +85,7 @@ impl NodeProcess {
     }
 
     /// Removes an outgoing connection and returns it.
-    pub(super) fn forget_link(&mut self, link: LinkNo) -> Option<ConnId> {
+    pub(super) fn forget_link(&mut self, link: PrimaryLinkId) -> Option<ConnId> {
         let conn = self.link(link);
         self.links.retain(|(number, _)| *number != link);
         conn
@@ -95,13 +95,13 @@ impl NodeProcess {
     #[inline(always)]
     pub(super) fn receive(
         &mut self,
-        side: Side,
+        side: ConnectionSide,
         cookie: u32,
         message: &Message,
     ) -> Option<TriggerMessage> {
         assert!(self.alive, "nothing reaches a dead process");
         match side {
-            Side::Acceptor => {
+            ConnectionSide::Acceptor => {
                 let Message::Request(request) = message else {
                     return None;
                 };
@@ -113,9 +113,9 @@ impl NodeProcess {
                 self.handover = Some(slot);
                 Some(TriggerMessage::PsyncFailover)
             }
-            Side::Initiator => {
+            ConnectionSide::Initiator => {
                 self.server
-                    .deliver(Input::LinkMessage(LinkNo(cookie), *message));
+                    .deliver(Input::LinkMessage(PrimaryLinkId(cookie), *message));
                 let Message::Reply { reply, .. } = message else {
                     return None;
                 };
@@ -177,8 +177,8 @@ impl NodeProcess {
 }
 
 /// Returns the tag of the operator's command at this index.
-fn operator_tag(order: usize) -> Tag {
-    Tag::own(order as u32)
+fn operator_tag(order: usize) -> RequestTag {
+    RequestTag::own(order as u32)
 }
 
 impl ActiveRun<'_> {
@@ -296,13 +296,13 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Calls `act` with a node's server and its [`Turn`]. Effects are appended to `node_effects`.
+    /// Calls `act` with a node's server and its [`EventLoopTurn`]. Effects are appended to `node_effects`.
     #[inline(always)]
     fn with_turn<R>(
         &mut self,
         id: NodeId,
         sched: &mut Scheduler,
-        act: impl FnOnce(&mut Server, &mut Turn<'_>) -> R,
+        act: impl FnOnce(&mut Server, &mut EventLoopTurn<'_>) -> R,
     ) -> R {
         let now = sched.now();
         let state = &mut *self.state;
@@ -317,7 +317,10 @@ impl ActiveRun<'_> {
             &mut state.node_effects,
         );
         turn.pops_until = state.plan.limits.load_until;
-        turn.module = self.external.as_mut().map(ExternalClientPort::module);
+        turn.module = self
+            .external
+            .as_mut()
+            .map(ExternalClientConnections::module);
         act(&mut node.server, &mut turn)
     }
 
@@ -400,7 +403,7 @@ impl ActiveRun<'_> {
                 && node.handover.is_none()
                 && let Some(&Some(conn)) = node.slots.get(slot.0 as usize)
             {
-                let end = (conn, Side::Acceptor);
+                let end = (conn, ConnectionSide::Acceptor);
                 transmit(net, &mut self.sink, at, end, message, sched);
                 if left.len() > 3 * EFFECTS_AHEAD {
                     node.prefetch_replies(left, net, &sched.chooser);
@@ -423,19 +426,23 @@ impl ActiveRun<'_> {
             Effect::Close(slot) => {
                 let slots = &mut self.node(id).slots;
                 if let Some(conn) = slots.get_mut(slot.0 as usize).and_then(Option::take) {
-                    self.state.net.close(sched, at, conn, Side::Acceptor);
+                    self.state
+                        .net
+                        .close(sched, at, conn, ConnectionSide::Acceptor);
                 }
             }
             Effect::Dial(link, address) => self.node_dials(id, link, address, at, sched),
             Effect::LinkSend(link, message) => {
                 self.hand_over_sends(id, message, sched);
                 if let Some(conn) = self.node(id).link(link) {
-                    self.transmit(at, (conn, Side::Initiator), message, sched);
+                    self.transmit(at, (conn, ConnectionSide::Initiator), message, sched);
                 }
             }
             Effect::LinkClose(link) => {
                 if let Some(conn) = self.node(id).forget_link(link) {
-                    self.state.net.close(sched, at, conn, Side::Initiator);
+                    self.state
+                        .net
+                        .close(sched, at, conn, ConnectionSide::Initiator);
                 }
             }
             Effect::BusDial(peer) => self.bus_dials(id, peer, at, sched),
@@ -469,7 +476,7 @@ impl ActiveRun<'_> {
         // The trigger may have killed the process, so the connection is looked up only now.
         let conn = self.node(id).slots.get(slot.0 as usize);
         if let Some(conn) = conn.copied().flatten() {
-            self.transmit(at, (conn, Side::Acceptor), message, sched);
+            self.transmit(at, (conn, ConnectionSide::Acceptor), message, sched);
         }
     }
 
@@ -497,7 +504,7 @@ impl ActiveRun<'_> {
     fn node_dials(
         &mut self,
         id: NodeId,
-        link: LinkNo,
+        link: PrimaryLinkId,
         address: Addr,
         at: Time,
         sched: &mut Scheduler,

@@ -41,13 +41,13 @@ impl OutageScope {
 
 /// The outages of one kind of a client's commands.
 #[derive(Debug, Default)]
-pub(super) struct Outages {
+pub(super) struct ClientOutageTracker {
     /// For each target that is failing, the issue time of its first failed command.
     ongoing: Vec<(OutageScope, Time)>,
     longest: Duration,
 }
 
-impl Outages {
+impl ClientOutageTracker {
     pub(super) fn reset(&mut self) {
         self.ongoing.clear();
         self.longest = Duration::ZERO;
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn only_a_command_for_the_failing_shard_ends_its_outage() {
-        let mut outages = Outages::default();
+        let mut outages = ClientOutageTracker::default();
         outages.failed(A, Time(10));
         outages.served(B, Time(20), Time(21), true);
         outages.served(OutageScope::Keyless, Time(30), Time(31), true);
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn any_served_command_ends_an_outage_of_keyless_commands() {
-        let mut outages = Outages::default();
+        let mut outages = ClientOutageTracker::default();
         outages.failed(OutageScope::Keyless, Time(10));
         outages.served(B, Time(20), Time(21), true);
         outages.end(Time(500));

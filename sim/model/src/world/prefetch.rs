@@ -3,13 +3,13 @@
 use std::mem::offset_of;
 
 use super::WorldState;
-use super::clients::ClientPort;
+use super::clients::SimulatedClient;
 use super::event::Event;
 use super::nodes::NodeProcess;
 use rebound_client::{Client, ClientId, PrefetchDepth};
-use rebound_engine::Chooser;
+use rebound_engine::RandomChooser;
 use rebound_engine::prefetch::{self, Stage};
-use rebound_net::{ConnId, NetEvent, Network, Side};
+use rebound_net::{ConnId, ConnectionSide, NetEvent, Network};
 use rebound_server::valkey::{ConnSlot, Effect, Message};
 
 /// A command touches about a kilobyte, so this many clients fill a core's private cache.
@@ -20,7 +20,7 @@ pub(super) const EFFECTS_AHEAD: usize = 8;
 
 impl WorldState {
     #[inline]
-    pub(super) fn prefetch(&self, event: Event, stage: Stage, chooser: &Chooser) {
+    pub(super) fn prefetch(&self, event: Event, stage: Stage, chooser: &RandomChooser) {
         if let Event::ClientWake(client) = event {
             self.prefetch_command(&self.clients[client.0 as usize], stage, chooser);
         } else if let Event::Net(NetEvent::Arrives(conn, side)) = event {
@@ -31,7 +31,7 @@ impl WorldState {
     /// Prefetches for a client's wake-up. It usually sends a command, and the reply may be
     /// scheduled too late to be prefetched itself.
     #[inline]
-    fn prefetch_command(&self, port: &ClientPort, stage: Stage, chooser: &Chooser) {
+    fn prefetch_command(&self, port: &SimulatedClient, stage: Stage, chooser: &RandomChooser) {
         match stage {
             Stage::First => port.prefetch(),
             Stage::Second => {
@@ -47,8 +47,10 @@ impl WorldState {
             }
             Stage::Fourth => {
                 if let Some(conn) = port.latest_connection() {
-                    self.net.prefetch_sending(conn, Side::Initiator, chooser);
-                    self.net.prefetch_sending(conn, Side::Acceptor, chooser);
+                    self.net
+                        .prefetch_sending(conn, ConnectionSide::Initiator, chooser);
+                    self.net
+                        .prefetch_sending(conn, ConnectionSide::Acceptor, chooser);
                     self.prefetch_acceptor(conn);
                 }
                 port.client.prefetch(PrefetchDepth::Members);
@@ -58,7 +60,13 @@ impl WorldState {
     }
 
     #[inline]
-    fn prefetch_arrival(&self, conn: ConnId, side: Side, stage: Stage, chooser: &Chooser) {
+    fn prefetch_arrival(
+        &self,
+        conn: ConnId,
+        side: ConnectionSide,
+        stage: Stage,
+        chooser: &RandomChooser,
+    ) {
         let receiver = || {
             let client = self.net.host(conn, side).0.checked_sub(self.servers)?;
             Some((ClientId(client), &self.clients[client as usize]))
@@ -83,9 +91,9 @@ impl WorldState {
     #[inline]
     fn prefetch_redirect(
         &self,
-        receiver: Option<(ClientId, &ClientPort)>,
+        receiver: Option<(ClientId, &SimulatedClient)>,
         depth: PrefetchDepth,
-        chooser: &Chooser,
+        chooser: &RandomChooser,
     ) {
         let Some((id, port)) = receiver.filter(|(_, port)| port.client.needs_tables()) else {
             return;
@@ -96,8 +104,10 @@ impl WorldState {
         match depth {
             PrefetchDepth::Own => prefetch::first(&port.slots, 2),
             PrefetchDepth::Tables => connections.for_each(|conn| self.net.prefetch(*conn)),
-            PrefetchDepth::Members => connections
-                .for_each(|conn| self.net.prefetch_sending(*conn, Side::Initiator, chooser)),
+            PrefetchDepth::Members => connections.for_each(|conn| {
+                self.net
+                    .prefetch_sending(*conn, ConnectionSide::Initiator, chooser)
+            }),
         }
     }
 
@@ -118,7 +128,7 @@ impl WorldState {
 
     #[inline]
     fn prefetch_acceptor(&self, conn: ConnId) {
-        let (_, host, cookie) = self.net.receiver(conn, Side::Acceptor);
+        let (_, host, cookie) = self.net.receiver(conn, ConnectionSide::Acceptor);
         if let Some(node) = self.nodes.get(host.0 as usize) {
             node.server.prefetch(ConnSlot(cookie));
             prefetch::element(&node.slots, cookie as usize);
@@ -126,10 +136,13 @@ impl WorldState {
     }
 }
 
-impl ClientPort {
+impl SimulatedClient {
     #[inline]
     fn prefetch(&self) {
-        prefetch::beginning(self, offset_of!(ClientPort, client) + Client::ROUTINE_BYTES);
+        prefetch::beginning(
+            self,
+            offset_of!(SimulatedClient, client) + Client::ROUTINE_BYTES,
+        );
     }
 
     #[inline]
@@ -145,7 +158,7 @@ impl NodeProcess {
         &self,
         effects: &[Effect],
         net: &Network<Message>,
-        chooser: &Chooser,
+        chooser: &RandomChooser,
     ) {
         let connection = |stages: usize| {
             let Effect::Send(slot, _) = effects.get(stages * EFFECTS_AHEAD)? else {
@@ -161,7 +174,7 @@ impl NodeProcess {
             net.prefetch(conn);
         }
         if let Some(&Some(conn)) = connection(1) {
-            net.prefetch_sending(conn, Side::Acceptor, chooser);
+            net.prefetch_sending(conn, ConnectionSide::Acceptor, chooser);
         }
     }
 }

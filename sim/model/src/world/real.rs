@@ -3,13 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rebound_engine::{Chooser, Duration, Time};
-use rebound_net::{ConnId, ConnectFailure, HostId, More, NetEvent, Notice, Side, TcpEvent};
+use rebound_engine::{Duration, RandomChooser, Time};
+use rebound_net::{
+    ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivals, NetEvent, NetworkNotification,
+    TcpEvent,
+};
 
-use super::{ActiveRun, Event, HostOwner, Scheduler};
+use super::{ActiveRun, Event, HostProcess, Scheduler};
 use crate::check::RawFinding;
 use crate::real::{
-    Context, Destination, Effect, FinalState, Input, Launcher, ServerError, Servers, SocketId,
+    ConnectDestination, Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError,
+    ServerLauncher, SocketId,
 };
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
@@ -37,18 +41,22 @@ impl ProcessTimers {
 
 /// The world's side of a run's real servers.
 pub(super) struct RealServers {
-    /// Never locked. The mutex only keeps `Runner` `Sync`.
-    servers: Mutex<Box<dyn Servers>>,
+    /// Never locked. The mutex only keeps `ScenarioRunner` `Sync`.
+    servers: Mutex<Box<dyn RealServerProcesses>>,
     /// By the host of the process.
     timers: Vec<ProcessTimers>,
     /// The open connections, by socket.
-    ends: BTreeMap<SocketId, (InstanceId, ConnId, Side)>,
+    ends: BTreeMap<SocketId, (InstanceId, ConnId, ConnectionSide)>,
     /// The nodes after the last run.
-    pub(super) finals: Vec<FinalState>,
+    pub(super) finals: Vec<FinalNodeState>,
 }
 
 impl RealServers {
-    pub(super) fn new(launcher: &dyn Launcher, plan: &Arc<Plan>, chooser: &mut Chooser) -> Self {
+    pub(super) fn new(
+        launcher: &dyn ServerLauncher,
+        plan: &Arc<Plan>,
+        chooser: &mut RandomChooser,
+    ) -> Self {
         RealServers {
             servers: Mutex::new(launcher.prepare(plan, chooser)),
             timers: vec![ProcessTimers::IDLE; plan.servers() as usize],
@@ -64,7 +72,7 @@ impl RealServers {
         self.finals.clear();
     }
 
-    fn servers(&mut self) -> &mut dyn Servers {
+    fn servers(&mut self) -> &mut dyn RealServerProcesses {
         let servers = self.servers.get_mut();
         servers.unwrap_or_else(PoisonError::into_inner).as_mut()
     }
@@ -93,9 +101,9 @@ impl ActiveRun<'_> {
     /// Returns the process at a host, unless a client is there.
     fn process_at(&self, host: HostId) -> Option<InstanceId> {
         match self.owner_of(host) {
-            HostOwner::Node(node) | HostOwner::Bus(node) => Some(InstanceId::Node(node)),
-            HostOwner::Sentinel(sentinel) => Some(InstanceId::Sentinel(sentinel)),
-            HostOwner::Client(_) => None,
+            HostProcess::Node(node) | HostProcess::Bus(node) => Some(InstanceId::Node(node)),
+            HostProcess::Sentinel(sentinel) => Some(InstanceId::Sentinel(sentinel)),
+            HostProcess::Client(_) => None,
         }
     }
 
@@ -103,7 +111,7 @@ impl ActiveRun<'_> {
     fn with_servers<T>(
         &mut self,
         sched: &mut Scheduler,
-        call: impl FnOnce(&mut dyn Servers, &mut Context<'_>) -> Result<T, ServerError>,
+        call: impl FnOnce(&mut dyn RealServerProcesses, &mut Context<'_>) -> Result<T, ServerError>,
     ) -> (T, Vec<Effect>) {
         let state = &mut *self.state;
         let real = state.real.as_mut().expect("the servers are real");
@@ -237,9 +245,11 @@ impl ActiveRun<'_> {
             return;
         };
         let (conn, side) = match notice {
-            Notice::Arrivals(conn, side) => (conn, side),
-            Notice::Accepted(conn) => (conn, Side::Acceptor),
-            Notice::Connected(conn) | Notice::ConnectFailed(conn, _) => (conn, Side::Initiator),
+            NetworkNotification::Arrivals(conn, side) => (conn, side),
+            NetworkNotification::Accepted(conn) => (conn, ConnectionSide::Acceptor),
+            NetworkNotification::Connected(conn) | NetworkNotification::ConnectFailed(conn, _) => {
+                (conn, ConnectionSide::Initiator)
+            }
         };
         let (peer, host, cookie) = self.state.net.receiver(conn, side);
         let Some(process) = self.process_at(host) else {
@@ -247,14 +257,14 @@ impl ActiveRun<'_> {
         };
         let (from, to, socket) = (host, peer, SocketId(cookie));
         match notice {
-            Notice::Arrivals(..) => self.real_arrivals(process, conn, side, sched),
-            Notice::Accepted(_) => self.real_accept(process, conn, sched),
-            Notice::Connected(_) => {
+            NetworkNotification::Arrivals(..) => self.real_arrivals(process, conn, side, sched),
+            NetworkNotification::Accepted(_) => self.real_accept(process, conn, sched),
+            NetworkNotification::Connected(_) => {
                 let note = TcpEvent::Connected { conn, from, to };
                 self.emit_tcp(note, sched);
                 self.queue_input(process, Input::Connected(socket), sched);
             }
-            Notice::ConnectFailed(_, why) => {
+            NetworkNotification::ConnectFailed(_, why) => {
                 let note = TcpEvent::ConnectFailed { from, to, why };
                 self.emit_tcp(note, sched);
                 self.real().ends.remove(&socket);
@@ -265,12 +275,14 @@ impl ActiveRun<'_> {
     }
 
     fn real_accept(&mut self, process: InstanceId, conn: ConnId, sched: &mut Scheduler) {
-        let (host, peer, cookie) = self.state.net.receiver(conn, Side::Initiator);
+        let (host, peer, cookie) = self.state.net.receiver(conn, ConnectionSide::Initiator);
         let Some(socket) = self.real().servers().accept(host, peer, cookie) else {
-            return (self.state.net).abort(sched, sched.now(), conn, Side::Acceptor);
+            return (self.state.net).abort(sched, sched.now(), conn, ConnectionSide::Acceptor);
         };
-        self.state.net.set_cookie(conn, Side::Acceptor, socket.0);
-        let end = (process, conn, Side::Acceptor);
+        self.state
+            .net
+            .set_cookie(conn, ConnectionSide::Acceptor, socket.0);
+        let end = (process, conn, ConnectionSide::Acceptor);
         self.real().ends.insert(socket, end);
         self.queue_input(process, Input::Connected(socket), sched);
     }
@@ -279,7 +291,7 @@ impl ActiveRun<'_> {
         &mut self,
         process: InstanceId,
         conn: ConnId,
-        side: Side,
+        side: ConnectionSide,
         sched: &mut Scheduler,
     ) {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
@@ -309,7 +321,7 @@ impl ActiveRun<'_> {
             };
             self.emit_tcp(note, sched);
             self.queue_input(process, input, sched);
-            if more == More::No {
+            if more == MoreArrivals::No {
                 break;
             }
         }
@@ -343,7 +355,7 @@ impl ActiveRun<'_> {
         let now = sched.now();
         match effect {
             Effect::Listen(host, up) => {
-                let refusing = matches!(self.owner_of(host), HostOwner::Node(node) if self.node(node).refusing > 0);
+                let refusing = matches!(self.owner_of(host), HostProcess::Node(node) if self.node(node).refusing > 0);
                 self.state.net.listen(host, up && !refusing);
             }
             Effect::Dial {
@@ -353,8 +365,8 @@ impl ActiveRun<'_> {
                 nagle,
             } => {
                 let to = match to {
-                    Destination::Host(host) => Some(host),
-                    Destination::Name(name) => self.resolve_host(name),
+                    ConnectDestination::Host(host) => Some(host),
+                    ConnectDestination::Name(name) => self.resolve_host(name),
                 };
                 let Some(to) = to else {
                     let refused = Input::ConnectFailed(socket, ConnectFailure::Refused);
@@ -364,7 +376,7 @@ impl ActiveRun<'_> {
                 if nagle {
                     self.state.net.clear_nodelay(conn);
                 }
-                let end = (process, conn, Side::Initiator);
+                let end = (process, conn, ConnectionSide::Initiator);
                 self.real().ends.insert(socket, end);
                 self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
             }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::client_metrics::ClientMetrics;
 use super::counters::RunCounters;
-use super::steps::StepTracker;
+use super::steps::TimelineStepTracker;
 use super::warm_up::WarmUp;
 use crate::check::{Checks, EventKind};
 use crate::trace::{ActiveSink, Event, TraceHash};
@@ -15,26 +15,26 @@ use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ElementLog, Message, NodeId, ServerEvent};
+use rebound_server::valkey::{Message, MgetValueTable, NodeId, ServerEvent};
 
 /// The consumers of a run's trace.
-pub(super) struct Recorder {
+pub(super) struct TraceRecorder {
     pub(super) hash: TraceHash,
     pub(super) counters: RunCounters,
     pub(super) metrics: ClientMetrics,
     pub(super) checks: Checks,
-    pub(super) steps: StepTracker,
+    pub(super) steps: TimelineStepTracker,
     pub(super) warm_up: WarmUp,
 }
 
-impl Recorder {
-    pub(super) fn new(plan: &Arc<Plan>, checks: Checks) -> Recorder {
-        Recorder {
+impl TraceRecorder {
+    pub(super) fn new(plan: &Arc<Plan>, checks: Checks) -> TraceRecorder {
+        TraceRecorder {
             hash: TraceHash::default(),
             counters: RunCounters::default(),
             metrics: ClientMetrics::new(plan),
             checks,
-            steps: StepTracker::new(plan),
+            steps: TimelineStepTracker::new(plan),
             warm_up: WarmUp::new(plan),
         }
     }
@@ -58,7 +58,7 @@ impl Recorder {
         sink: &mut ActiveSink<'_>,
         now: Time,
         (client, note): (ClientId, &ClientEvent),
-        log: &ElementLog,
+        log: &MgetValueTable,
     ) {
         if let &ClientEvent::Ended {
             command,

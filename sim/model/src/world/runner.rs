@@ -3,39 +3,41 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::external_clients::ExternalClientPort;
+use super::external_clients::ExternalClientConnections;
 use super::{ActiveRun, Scheduler, WorldState};
 use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
 use crate::real::RealServersReport;
 use crate::trace::{ActiveSink, Sink};
 use rebound_client::ClientId;
-use rebound_engine::{Fallback, RecordedChoice, Schedule, StopReason, StreamValues, Time};
-use rebound_net::{HostId, Side};
+use rebound_engine::{
+    RandomStreamValues, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
+};
+use rebound_net::{ConnectionSide, HostId};
 use rebound_scenario::results::{
-    BudgetStop, Cause, CheckId, ClientCounts, Finding, FindingData, GroupTally, MODEL, Resyncs,
-    RunReport, ServiceKind, StepReport, Verdict, WriteCounts,
+    BudgetStop, Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingData, MODEL,
+    ReadOrWrite, ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
 };
 use rebound_scenario::scenario::external_clients::{ExternalClients, RecordedClients};
 use rebound_scenario::scenario::{Plan, replay_command};
 use rebound_server::valkey::Behaviour;
 
 /// Runs one scenario under one behaviour, seed after seed.
-pub struct Runner {
+pub struct ScenarioRunner {
     plan: Arc<Plan>,
     sched: Scheduler,
     state: WorldState,
 }
 
-impl Runner {
+impl ScenarioRunner {
     /// Builds the world of `plan`, in which nodes follow `behaviour` unless the plan binds them to
     /// another.
     ///
     /// If the behaviour stands for [real servers](crate::real), all nodes are real, and a run that
     /// cannot continue unwinds with a [`ServerError`](crate::real::ServerError).
-    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour) -> Runner {
+    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour) -> ScenarioRunner {
         let mut sched = Scheduler::new(plan.tie_break);
         let state = WorldState::new(plan.clone(), behaviour, &mut sched.chooser);
-        Runner { plan, sched, state }
+        ScenarioRunner { plan, sched, state }
     }
 
     /// Runs `seed` and passes the trace to `sink`.
@@ -65,7 +67,7 @@ impl Runner {
     pub fn import(
         &mut self,
         seed: u64,
-        streams: BTreeMap<String, StreamValues>,
+        streams: BTreeMap<String, RandomStreamValues>,
     ) -> (Schedule, BTreeMap<String, usize>) {
         let imported: Vec<String> = streams.keys().cloned().collect();
         self.sched.reset(seed);
@@ -80,7 +82,7 @@ impl Runner {
     /// Replays `schedule`, with the default for every choice that it omits. `seed` only labels the
     /// run.
     pub fn follow(&mut self, seed: u64, schedule: &Schedule, sink: &mut dyn Sink) -> RunReport {
-        self.follow_or(seed, schedule, Fallback::Calm, sink)
+        self.follow_or(seed, schedule, ReplayFallback::Calm, sink)
     }
 
     /// Replays `schedule`, with `fallback` for every choice that it omits.
@@ -88,7 +90,7 @@ impl Runner {
         &mut self,
         seed: u64,
         schedule: &Schedule,
-        fallback: Fallback,
+        fallback: ReplayFallback,
         sink: &mut dyn Sink,
     ) -> RunReport {
         self.sched.reset(seed);
@@ -118,12 +120,12 @@ impl Runner {
     }
 
     /// Returns the metrics of each client group in the last run.
-    pub fn groups(&self) -> &[GroupTally] {
+    pub fn groups(&self) -> &[ClientGroupTally] {
         self.state.recorder.metrics.groups()
     }
 
     /// Returns each client's longest outage of `kind` in the last run, in nanoseconds.
-    pub fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
+    pub fn outages(&self, kind: ReadOrWrite) -> impl Iterator<Item = u64> {
         self.state.recorder.metrics.outages(kind)
     }
 
@@ -140,7 +142,7 @@ impl Runner {
         if let Some(choices) = &self.plan.choices {
             self.sched.chooser.follow(choices, self.plan.unnamed);
         }
-        self.simulate(seed, Some(ExternalClientPort::new(external)), sink);
+        self.simulate(seed, Some(ExternalClientConnections::new(external)), sink);
     }
 
     fn run_and_report(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
@@ -148,7 +150,7 @@ impl Runner {
         let mut external = plan.visit.as_ref().map(|visit| visit.guests());
         let port = external
             .as_mut()
-            .map(|external| ExternalClientPort::new(external.as_mut()));
+            .map(|external| ExternalClientConnections::new(external.as_mut()));
         let stop = self.simulate(seed, port, sink);
         self.end(stop);
         self.report(seed, stop)
@@ -157,7 +159,7 @@ impl Runner {
     fn simulate<'a>(
         &'a mut self,
         seed: u64,
-        external: Option<ExternalClientPort<'a>>,
+        external: Option<ExternalClientConnections<'a>>,
         sink: &'a mut dyn Sink,
     ) -> StopReason {
         self.state.reset();
@@ -207,7 +209,8 @@ impl Runner {
             if let Some(pending) = port.client.oldest_open() {
                 let mut reason = pending.reason(self.sched.now(), &self.plan.addresses);
                 let conn = pending.over.and_then(|slot| port.slots[slot as usize]);
-                if conn.is_some_and(|conn| !self.state.net.can_send(conn, Side::Acceptor)) {
+                if conn.is_some_and(|conn| !self.state.net.can_send(conn, ConnectionSide::Acceptor))
+                {
                     reason.push_str(", which no longer has the connection");
                 }
                 unfinished.push(UnfinishedCommand {
@@ -399,8 +402,8 @@ impl Runner {
             },
             hops: state.recorder.counters.hops.clone(),
             bounces: state.recorder.counters.bounces.clone(),
-            errors: GroupTally::errors_of(groups),
-            groups: groups.iter().map(GroupTally::report).collect(),
+            errors: ClientGroupTally::errors_of(groups),
+            groups: groups.iter().map(ClientGroupTally::report).collect(),
             resyncs: resyncs(&self.plan, &state.recorder.counters.resyncs),
             connections_opened: state.recorder.counters.connections,
             commands,
@@ -416,7 +419,10 @@ impl Runner {
 }
 
 /// Rekeys the resync counts by node name.
-fn resyncs(plan: &Plan, by_host: &BTreeMap<HostId, Resyncs>) -> BTreeMap<String, Resyncs> {
+fn resyncs(
+    plan: &Plan,
+    by_host: &BTreeMap<HostId, ResyncCounts>,
+) -> BTreeMap<String, ResyncCounts> {
     let named = by_host.iter().filter_map(|(host, resyncs)| {
         let node = plan.node_at(*host)?;
         Some((plan.node_name(node).to_owned(), resyncs.clone()))

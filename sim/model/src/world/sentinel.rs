@@ -8,20 +8,20 @@ use super::{ActiveRun, Event, Scheduler, set_slot};
 
 use crate::real;
 use crate::trace::Event as TraceEvent;
-use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
-use rebound_net::{ConnId, Side, TcpEvent};
+use rebound_engine::{Duration, RandomChooser, StreamId, StreamName, Time};
+use rebound_net::{ConnId, ConnectionSide, TcpEvent};
 use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, SentinelTarget};
 use rebound_server::sentinel::{
-    ConnSlot, Context, Effect, Input, InstanceId, Note, PeerSlot, Sentinel, SentinelId,
+    ConnSlot, Context, Effect, IncomingConnSlot, Input, InstanceId, Note, Sentinel, SentinelId,
 };
 use rebound_server::valkey::{Message, Reply, Request};
 
 /// A simulated Sentinel, with the state of its process and its connections.
-pub(super) struct SentinelPort {
+pub(super) struct SimulatedSentinel {
     sentinel: Sentinel,
     /// The outgoing connections, indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
-    /// The accepted connections, indexed by [`PeerSlot`].
+    /// The accepted connections, indexed by [`IncomingConnSlot`].
     accepted: Vec<Option<ConnId>>,
     /// The free indices in `accepted`. The lowest is reused first.
     vacant: BinaryHeap<Reverse<usize>>,
@@ -43,20 +43,20 @@ pub(super) struct SentinelPort {
     disk: StreamId,
 }
 
-impl SentinelPort {
+impl SimulatedSentinel {
     /// Creates a Sentinel that knows `known`, and registers its random streams.
     pub(super) fn new(
         id: SentinelId,
         plan: &SentinelPlan,
         known: impl IntoIterator<Item = InstanceId>,
-        chooser: &mut Chooser,
-    ) -> SentinelPort {
+        chooser: &mut RandomChooser,
+    ) -> SimulatedSentinel {
         let subject = format!("{SENTINEL}/{}", id.0);
         let mut stream = |what: &str| {
             let name = StreamName::from(format!("{subject}/{what}"));
             chooser.stream(name.called(&subject))
         };
-        SentinelPort {
+        SimulatedSentinel {
             sentinel: Sentinel::new(id, plan.config.clone(), plan.primary, known),
             slots: Vec::new(),
             accepted: Vec::new(),
@@ -88,7 +88,7 @@ impl SentinelPort {
     }
 
     fn forget_process(&mut self) {
-        let SentinelPort {
+        let SimulatedSentinel {
             sentinel: _,
             slots,
             accepted,
@@ -117,7 +117,7 @@ impl SentinelPort {
 }
 
 impl ActiveRun<'_> {
-    fn port(&mut self, id: SentinelId) -> &mut SentinelPort {
+    fn port(&mut self, id: SentinelId) -> &mut SimulatedSentinel {
         &mut self.state.sentinels[usize::from(id.0)]
     }
 
@@ -227,14 +227,16 @@ impl ActiveRun<'_> {
                 Effect::Close(slot) => {
                     let conn = self.port(id).slots.get_mut(slot.0 as usize);
                     if let Some(conn) = conn.and_then(Option::take) {
-                        self.state.net.close(sched, end, conn, Side::Initiator);
+                        self.state
+                            .net
+                            .close(sched, end, conn, ConnectionSide::Initiator);
                     }
                 }
                 Effect::Answer(peer, tag, reply) => {
                     let conn = self.port(id).accepted.get(peer.0 as usize).copied();
                     if let Some(conn) = conn.flatten() {
                         let message = Message::Reply { tag, reply };
-                        self.transmit(end, (conn, Side::Acceptor), message, sched);
+                        self.transmit(end, (conn, ConnectionSide::Acceptor), message, sched);
                     }
                 }
                 Effect::WakeAt(at) => {
@@ -270,7 +272,7 @@ impl ActiveRun<'_> {
         let conn = self.port(id).slots.get(slot.0 as usize).copied();
         if let Some(conn) = conn.flatten() {
             let message = Message::Request(request);
-            self.transmit(at, (conn, Side::Initiator), message, sched);
+            self.transmit(at, (conn, ConnectionSide::Initiator), message, sched);
         }
     }
 
@@ -301,7 +303,7 @@ impl ActiveRun<'_> {
 
     /// Assigns a slot to an accepted connection.
     pub(super) fn sentinel_accepts(&mut self, id: SentinelId, conn: ConnId) {
-        let SentinelPort {
+        let SimulatedSentinel {
             accepted, vacant, ..
         } = self.port(id);
         let free = vacant.pop().map(|Reverse(index)| index);
@@ -312,11 +314,16 @@ impl ActiveRun<'_> {
         accepted[index] = Some(conn);
         self.state
             .net
-            .set_cookie(conn, Side::Acceptor, index as u32);
+            .set_cookie(conn, ConnectionSide::Acceptor, index as u32);
     }
 
     /// Handles the end of an accepted connection.
-    pub(super) fn sentinel_left(&mut self, id: SentinelId, peer: PeerSlot, sched: &mut Scheduler) {
+    pub(super) fn sentinel_left(
+        &mut self,
+        id: SentinelId,
+        peer: IncomingConnSlot,
+        sched: &mut Scheduler,
+    ) {
         let (port, index) = (self.port(id), peer.0 as usize);
         if let Some(conn) = port.accepted.get_mut(index)
             && conn.take().is_some()
@@ -373,7 +380,9 @@ impl ActiveRun<'_> {
                 self.trace_sentinel(id, Note::HostDown, sched.now());
                 self.port(id).down += 1;
                 self.state.net.set_host_up(sched, host, false);
-                self.state.net.abort_all(sched, host, |_, _: Side| {});
+                self.state
+                    .net
+                    .abort_all(sched, host, |_, _: ConnectionSide| {});
                 self.end_process(id);
                 let undo = FaultUndo::SentinelHostUp(id);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
@@ -435,7 +444,9 @@ impl ActiveRun<'_> {
         let host = self.state.plan.sentinel_host(id);
         self.trace_sentinel(id, Note::Dies, sched.now());
         self.state.net.listen(host, false);
-        self.state.net.abort_all(sched, host, |_, _: Side| {});
+        self.state
+            .net
+            .abort_all(sched, host, |_, _: ConnectionSide| {});
         self.end_process(id);
     }
 

@@ -3,32 +3,32 @@
 use std::sync::Arc;
 
 use super::bus::BusLinks;
-use super::clients::ClientPort;
+use super::clients::SimulatedClient;
 use super::faults::fault_streams;
-use super::names::NameTargets;
+use super::names::DnsTargets;
 use super::nodes::NodeProcess;
 use super::real::RealServers;
-use super::sentinel::SentinelPort;
-use super::{ActiveRun, Event, Recorder, Scheduler, WorldState};
+use super::sentinel::SimulatedSentinel;
+use super::{ActiveRun, Event, Scheduler, TraceRecorder, WorldState};
 use crate::check::Checks;
 use rebound_client::{Backoff, Client, ClientId, ClientSpec, ClientStreams, Input};
-use rebound_engine::{Chooser, StreamName, Time};
+use rebound_engine::{RandomChooser, StreamName, Time};
 use rebound_net::{HostId, Network};
 use rebound_scenario::results::can_judge;
 use rebound_scenario::scenario::{PathPlan, Plan};
 use rebound_server::sentinel::{HelloLog, InstanceId, SentinelId};
 use rebound_server::valkey::{
-    Behaviour, ClientGuard, ClusterSpec, Message, NodeId, Payloads, Server, WriteId,
+    Behaviour, ClusterSpec, Message, MessagePayloads, NodeId, RedirectLoopGuard, Server, WriteId,
 };
 
 /// Returns the client specification of each group, in the plan's order.
-pub fn client_specs(plan: &Plan, guard: ClientGuard) -> Vec<ClientSpec> {
+pub fn client_specs(plan: &Plan, guard: RedirectLoopGuard) -> Vec<ClientSpec> {
     let key_space = plan.groups.iter().map(|group| group.workload.keys).max();
     let specs = plan.groups.iter().map(|group| {
         let mut policy = group.policy.clone();
         match guard {
-            ClientGuard::AsLibrary => {}
-            ClientGuard::Everywhere => {
+            RedirectLoopGuard::AsLibrary => {}
+            RedirectLoopGuard::Everywhere => {
                 policy.bounce_guard.get_or_insert(Backoff::GUARD);
             }
         }
@@ -63,8 +63,8 @@ fn cluster_spec(plan: &Plan) -> Option<Arc<ClusterSpec>> {
 }
 
 /// Creates a client and registers its random streams.
-fn client_port(plan: &Plan, client: ClientId, chooser: &mut Chooser) -> ClientPort {
-    ClientPort {
+fn client_port(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> SimulatedClient {
+    SimulatedClient {
         latest: rebound_client::ConnSlot(0),
         client: Client::new(client),
         group: plan.group_of(client.0).0,
@@ -75,7 +75,7 @@ fn client_port(plan: &Plan, client: ClientId, chooser: &mut Chooser) -> ClientPo
 }
 
 /// Creates the Sentinels. Unless they are new, they know each other and the primary's replicas.
-fn sentinels(plan: &Plan, chooser: &mut Chooser) -> Vec<SentinelPort> {
+fn sentinels(plan: &Plan, chooser: &mut RandomChooser) -> Vec<SimulatedSentinel> {
     let Some(watching) = &plan.sentinel else {
         return Vec::new();
     };
@@ -89,7 +89,7 @@ fn sentinels(plan: &Plan, chooser: &mut Chooser) -> Vec<SentinelPort> {
         let others = plan.sentinels().filter(|other| *other != id);
         let nodes = replicas.iter().copied().map(InstanceId::Node);
         let known = nodes.chain(others.map(InstanceId::Sentinel));
-        SentinelPort::new(id, watching, known.filter(|_| !watching.new), chooser)
+        SimulatedSentinel::new(id, watching, known.filter(|_| !watching.new), chooser)
     };
     plan.sentinels().map(port).collect()
 }
@@ -137,7 +137,7 @@ impl WorldState {
     pub(super) fn new(
         plan: Arc<Plan>,
         behaviour: &'static Behaviour,
-        chooser: &mut Chooser,
+        chooser: &mut RandomChooser,
     ) -> WorldState {
         let names = host_names(&plan);
         let servers = plan.servers();
@@ -201,13 +201,13 @@ impl WorldState {
             net,
             servers,
             nodes,
-            names: plan.names.iter().map(|to| NameTargets::to(to)).collect(),
+            names: plan.names.iter().map(|to| DnsTargets::to(to)).collect(),
             clients,
             specs,
             sentinels: sentinels(&plan, chooser),
             hellos: HelloLog::default(),
             leader: None,
-            payloads: Payloads::default(),
+            payloads: MessagePayloads::default(),
             next_write: WriteId(0),
             waiting: Vec::new(),
             active: Vec::new(),
@@ -215,7 +215,7 @@ impl WorldState {
             drawn: Vec::new(),
             fault_streams,
             healed: false,
-            recorder: Recorder::new(&plan, Checks::new(&plan, judged)),
+            recorder: TraceRecorder::new(&plan, Checks::new(&plan, judged)),
             node_effects: Vec::new(),
             client_effects: Vec::new(),
             sentinel_effects: Vec::new(),
@@ -265,9 +265,9 @@ impl WorldState {
             );
         }
         names.clear();
-        names.extend(plan.names.iter().map(|to| NameTargets::to(to)));
-        clients.iter_mut().for_each(ClientPort::reset);
-        sentinels.iter_mut().for_each(SentinelPort::reset);
+        names.extend(plan.names.iter().map(|to| DnsTargets::to(to)));
+        clients.iter_mut().for_each(SimulatedClient::reset);
+        sentinels.iter_mut().for_each(SimulatedSentinel::reset);
         hellos.clear();
         *leader = None;
         payloads.clear();

@@ -1,6 +1,6 @@
 //! The scenario's timeline: steps that run at a fixed time or on a trigger.
 
-use super::steps::StepProblem;
+use super::steps::TimelineStepProblem;
 use super::{ActiveRun, Event, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
@@ -10,7 +10,7 @@ use rebound_server::valkey::NodeId;
 
 /// A step that waits for its trigger.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct PendingStep {
+pub(super) struct PendingTimelineStep {
     pub(super) item: u16,
     pub(super) trigger: Trigger,
     pub(super) not_before: Time,
@@ -30,7 +30,7 @@ impl ActiveRun<'_> {
                     trigger,
                     not_before,
                 } => {
-                    self.state.waiting.push(PendingStep {
+                    self.state.waiting.push(PendingTimelineStep {
                         item: index,
                         trigger,
                         not_before,
@@ -124,25 +124,25 @@ impl ActiveRun<'_> {
         action: &Action,
         sentinel: Option<SentinelId>,
         now: Time,
-    ) -> Option<StepProblem> {
+    ) -> Option<TimelineStepProblem> {
         let state = &*self.state;
         let node = |id: NodeId| &state.nodes[usize::from(id.0)];
         let not_serving = |id| {
             if node(id).alive {
                 None
             } else if node(id).has_process(now) {
-                Some(StepProblem::StillBooting(id))
+                Some(TimelineStepProblem::StillBooting(id))
             } else {
-                Some(StepProblem::NotRunning(InstanceId::Node(id)))
+                Some(TimelineStepProblem::NotRunning(InstanceId::Node(id)))
             }
         };
-        let too_late = state.healed.then_some(StepProblem::AfterHealing);
+        let too_late = state.healed.then_some(TimelineStepProblem::AfterHealing);
         match *action {
             Action::Point(..) | Action::JumpClock(..) => None,
             Action::Operator(id, _) => not_serving(id),
-            Action::Restart(id) if node(id).down > 0 => Some(StepProblem::HostIsDown(id)),
+            Action::Restart(id) if node(id).down > 0 => Some(TimelineStepProblem::HostIsDown(id)),
             Action::Restart(id) => (node(id).has_process(now))
-                .then_some(StepProblem::AlreadyRunning(InstanceId::Node(id))),
+                .then_some(TimelineStepProblem::AlreadyRunning(InstanceId::Node(id))),
             Action::Crash(id, _) => too_late.or_else(|| not_serving(id)),
             Action::Pause(id, _) | Action::Slow(id, ..) => {
                 too_late.or_else(|| not_serving(id).filter(|_| !node(id).has_process(now)))
@@ -152,15 +152,15 @@ impl ActiveRun<'_> {
             }
             Action::Sentinel(_, ref action) => {
                 let Some(sentinel) = sentinel else {
-                    return Some(StepProblem::NoLeader);
+                    return Some(TimelineStepProblem::NoLeader);
                 };
                 let process = InstanceId::Sentinel(sentinel);
                 let is_running = state.recorder.steps.is_running(sentinel);
-                let dead = (!is_running).then_some(StepProblem::NotRunning(process));
+                let dead = (!is_running).then_some(TimelineStepProblem::NotRunning(process));
                 match action {
                     SentinelAction::Commands(_) => dead,
                     SentinelAction::Restart => {
-                        is_running.then_some(StepProblem::AlreadyRunning(process))
+                        is_running.then_some(TimelineStepProblem::AlreadyRunning(process))
                     }
                     SentinelAction::Pause(_) | SentinelAction::Crash(_) => too_late.or(dead),
                     SentinelAction::HostDown(_) => too_late,

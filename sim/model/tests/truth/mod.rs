@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use rebound_engine::Time;
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::BEHAVIOURS;
@@ -82,7 +82,7 @@ fn every_finding<T: Send + Sync>(
     let of_a_plan = |plan: &Arc<Plan>| {
         let mut told = Vec::new();
         for (turn, behaviour) in (0..).zip(BEHAVIOURS) {
-            let mut runner = Runner::new(plan.clone(), behaviour);
+            let mut runner = ScenarioRunner::new(plan.clone(), behaviour);
             let rare = RARE.iter().filter(|(name, _)| *name == plan.name);
             let in_turn = (1..IN_TURN).filter(|seed| seed % BEHAVIOURS.len() as u64 == turn);
             let seeds: Vec<u64> = match &wanted {
@@ -173,7 +173,7 @@ fn findings_of_each_scenarios_first_run_say_only_what_it_shows() {
     let mut examined = 0;
     for plan in plans() {
         let mut seen = Seen::new(plan.clone());
-        let report = Runner::new(plan.clone(), plan.behaviour).run(0, &mut seen);
+        let report = ScenarioRunner::new(plan.clone(), plan.behaviour).run(0, &mut seen);
         seen.end = Time(report.virtual_ns);
         for finding in &report.findings {
             assert_eq!(examine(&seen, finding).err(), None, "{}", plan.name);

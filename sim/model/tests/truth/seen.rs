@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
-use rebound_sim::scenario::{Names, Plan};
+use rebound_sim::scenario::{DisplayNames, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, FailoverEnd, Message, NodeId, Role, ServerEvent,
@@ -308,7 +308,7 @@ impl Seen {
         (issued, ended)
     }
 
-    pub fn names(&self) -> Names<'_> {
+    pub fn names(&self) -> DisplayNames<'_> {
         self.plan.names()
     }
 }

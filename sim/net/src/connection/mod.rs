@@ -5,9 +5,9 @@
 
 mod nagle;
 
-pub(super) use self::nagle::{Nagle, NagleDecision};
+pub(super) use self::nagle::{NagleDecision, NagleState};
 
-use crate::path::{NONE, Route, SegmentDraw};
+use crate::path::{NONE, PathProperties, SegmentRandomDraws};
 use crate::types::{HostId, TcpTimers};
 use rebound_engine::{Duration, ListArena, ListIndex, Time};
 
@@ -17,7 +17,7 @@ const DUPLICATE_ACK_THRESHOLD: u8 = 3;
 
 /// The payload of a pipe item.
 #[derive(Copy, Clone)]
-pub(super) enum Content<M> {
+pub(super) enum PipePayload<M> {
     Message(M),
     /// An orderly close.
     Fin,
@@ -47,7 +47,7 @@ pub(super) struct SegmentTiming {
 impl SegmentTiming {
     /// Computes the times of a segment that is first sent at `at`.
     #[inline]
-    pub fn new(at: Time, drawn: SegmentDraw, timers: &TcpTimers) -> SegmentTiming {
+    pub fn new(at: Time, drawn: SegmentRandomDraws, timers: &TcpTimers) -> SegmentTiming {
         let transmitted_at = match drawn.losses {
             0 => at,
             n => at + timers.retransmission(drawn.latency, n),
@@ -96,23 +96,23 @@ impl SegmentTiming {
 /// A message, FIN or reset in flight.
 #[derive(Copy, Clone)]
 #[repr(C)] // What is written first is copied straight from the sender.
-pub(super) struct PipeItem<M> {
-    pub content: Content<M>,
+pub(super) struct InFlightTcpItem<M> {
+    pub content: PipePayload<M>,
     /// The time of in-order delivery. [`Time::NEVER`] while a cut blocks it or an earlier item.
     pub deliver_at: Time,
     pub timing: SegmentTiming,
 }
 
 /// The items of all pipes. They share one arena because most pipes are empty most of the time.
-pub(super) type PipeItems<M> = ListArena<PipeItem<M>>;
+pub(super) type PipeItems<M> = ListArena<InFlightTcpItem<M>>;
 
 /// One direction of a connection.
-pub(super) struct Pipe {
+pub(super) struct TcpPipe {
     /// The ends of the list of items in flight, oldest first.
     pub first: ListIndex,
     last: ListIndex,
     /// The stream and profile for its segments. It is set by the handshake.
-    pub route: Option<Route>,
+    pub route: Option<PathProperties>,
     /// The time of the pending arrival event, or [`Time::NEVER`].
     pub armed_at: Time,
     /// The time of the latest write.
@@ -131,9 +131,9 @@ pub(super) struct Pipe {
     pub clogged: bool,
 }
 
-impl Default for Pipe {
+impl Default for TcpPipe {
     fn default() -> Self {
-        Pipe {
+        TcpPipe {
             first: ListIndex::END,
             last: ListIndex::END,
             route: None,
@@ -149,9 +149,9 @@ impl Default for Pipe {
     }
 }
 
-impl Pipe {
+impl TcpPipe {
     #[inline]
-    pub fn route(&self) -> Route {
+    pub fn route(&self) -> PathProperties {
         self.route
             .expect("a connection has routes from its first SYN on")
     }
@@ -162,19 +162,22 @@ impl Pipe {
     }
 
     /// Iterates over the items, oldest first.
-    pub fn iter<'a, M>(&self, items: &'a PipeItems<M>) -> impl Iterator<Item = &'a PipeItem<M>> {
+    pub fn iter<'a, M>(
+        &self,
+        items: &'a PipeItems<M>,
+    ) -> impl Iterator<Item = &'a InFlightTcpItem<M>> {
         items.iter(self.first).map(|(_, item)| item)
     }
 
     /// Returns the oldest item.
     #[inline]
-    pub fn front<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a PipeItem<M>> {
+    pub fn front<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
         items.get(self.first).map(|link| &link.value)
     }
 
     /// Returns the newest item.
     #[inline]
-    pub fn back<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a PipeItem<M>> {
+    pub fn back<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
         items.get(self.last).map(|link| &link.value)
     }
 
@@ -194,12 +197,12 @@ impl Pipe {
     /// Drops all items and returns their number.
     pub fn drop_all<M>(&mut self, items: &mut PipeItems<M>) -> usize {
         let count = self.drop_after(items, None);
-        *self = Pipe {
+        *self = TcpPipe {
             route: self.route,
             cut: self.cut,
             clogged: self.clogged,
             retries_armed: self.retries_armed,
-            ..Pipe::default()
+            ..TcpPipe::default()
         };
         count
     }
@@ -213,7 +216,7 @@ impl Pipe {
         &mut self,
         items: &mut PipeItems<M>,
         timing: SegmentTiming,
-        content: impl FnOnce() -> Content<M>,
+        content: impl FnOnce() -> PipePayload<M>,
     ) -> Option<Time> {
         self.last_sent_at = timing.sent_at;
         if timing.losses == 1 {
@@ -222,7 +225,7 @@ impl Pipe {
                 .max(timing.fast_retransmit_deadline());
         }
         let deliver_at = timing.arrives_at;
-        let new = items.insert(ListIndex::END, || PipeItem {
+        let new = items.insert(ListIndex::END, || InFlightTcpItem {
             timing,
             deliver_at,
             content: content(),
@@ -248,7 +251,7 @@ impl Pipe {
 
     /// Removes and returns the head, which must exist.
     #[inline]
-    pub fn pop<'a, M>(&mut self, items: &'a mut PipeItems<M>) -> &'a PipeItem<M> {
+    pub fn pop<'a, M>(&mut self, items: &'a mut PipeItems<M>) -> &'a InFlightTcpItem<M> {
         let head = self.first;
         let item = &items[head].value;
         assert!(
@@ -281,7 +284,7 @@ impl Pipe {
         let next_at = items
             .get(head.next)
             .map_or(Time::NEVER, |next| next.value.deliver_at);
-        (is_due && matches!(head.value.content, Content::Message(_)) && next_at > now)
+        (is_due && matches!(head.value.content, PipePayload::Message(_)) && next_at > now)
             .then_some(next_at)
     }
 
@@ -331,7 +334,7 @@ impl Pipe {
         else {
             return false;
         };
-        items.for_each(first, |PipeItem { timing, .. }| {
+        items.for_each(first, |InFlightTcpItem { timing, .. }| {
             let begins = at.max(timing.sent_at);
             let earlier = timing.first_at.since(begins);
             timing.first_at = begins;
@@ -389,7 +392,8 @@ impl Pipe {
     /// Drops the items that still await a transmission or retransmission at `at`, and returns their
     /// number.
     pub(crate) fn lose_unsent<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> usize {
-        let unsent = |item: &PipeItem<M>| item.timing.is_stuck() || item.timing.transmitted_at > at;
+        let unsent =
+            |item: &InFlightTcpItem<M>| item.timing.is_stuck() || item.timing.transmitted_at > at;
         let sent = items.iter(self.first).take_while(|(_, item)| !unsent(item));
         let kept = sent.last().map(|(id, _)| id);
         let count = self.drop_after(items, kept);
@@ -410,14 +414,14 @@ impl Pipe {
     /// Returns whether some segment will not be acknowledged within `limit`, under the current
     /// faults.
     pub(crate) fn may_time_out<M>(&self, items: &PipeItems<M>, limit: Duration) -> bool {
-        let late = |item: &PipeItem<M>| item.timing.is_late(limit);
+        let late = |item: &InFlightTcpItem<M>| item.timing.is_late(limit);
         self.unacknowledged_since != Time::NEVER || self.iter(items).any(late)
     }
 }
 
 /// The state of one end of a connection.
 #[derive(Copy, Clone, Default)]
-pub(super) struct EndState {
+pub(super) struct TcpEndpointState {
     /// The process's cookie for the connection.
     pub cookie: u32,
     /// The process has closed it, or has learned that it is closed.
@@ -428,7 +432,7 @@ pub(super) struct EndState {
     pub timed_out: bool,
 }
 
-impl EndState {
+impl TcpEndpointState {
     /// Returns whether nothing more can be delivered to this end.
     pub(crate) fn is_gone(&self) -> bool {
         self.done || (self.forgotten && !self.timed_out)
@@ -490,11 +494,11 @@ pub(super) struct Connection {
     /// Indexed by side.
     pub hosts: [HostId; 2],
     /// Indexed by side.
-    pub ends: [EndState; 2],
+    pub ends: [TcpEndpointState; 2],
     /// Indexed by direction.
-    pub pipes: [Pipe; 2],
+    pub pipes: [TcpPipe; 2],
     /// `Some` if the initiator has not set `TCP_NODELAY`.
-    pub nagle: Option<Nagle>,
+    pub nagle: Option<NagleState>,
     pub handshake: Handshake,
     /// The next older connection of the path.
     pub previous: u32,
@@ -511,8 +515,8 @@ impl Default for Connection {
             previous: NONE,
             next: NONE,
             hosts: [HostId(NONE); 2],
-            ends: [EndState::default(); 2],
-            pipes: [Pipe::default(), Pipe::default()],
+            ends: [TcpEndpointState::default(); 2],
+            pipes: [TcpPipe::default(), TcpPipe::default()],
             handshake: Handshake {
                 opened_at: Time::ZERO,
                 transmitted_at: Time::ZERO,

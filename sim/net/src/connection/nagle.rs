@@ -7,13 +7,13 @@
 //! (`inet_csk_in_pingpong_mode`). So the second of two unanswered messages can be late by that
 //! delay. Measured on Linux 6.18.
 
-use super::{Connection, Pipe, PipeItems, SegmentTiming};
-use crate::types::{Side, TcpTimers};
+use super::{Connection, PipeItems, SegmentTiming, TcpPipe};
+use crate::types::{ConnectionSide, TcpTimers};
 use rebound_engine::{Duration, Time};
 
 /// The ACK state of both kernels, for the initiator's segments.
 #[derive(Copy, Clone)]
-pub(crate) struct Nagle {
+pub(crate) struct NagleState {
     /// The arrival of the latest segment.
     arrives_at: Time,
     /// The latest time at which the initiator gets its ACK.
@@ -34,9 +34,9 @@ pub(crate) enum NagleDecision {
     With(SegmentTiming),
 }
 
-impl Default for Nagle {
+impl Default for NagleState {
     fn default() -> Self {
-        Nagle {
+        NagleState {
             arrives_at: Time::ZERO,
             acknowledged_at: Time::ZERO,
             ack_timer_at: Time::NEVER,
@@ -46,9 +46,14 @@ impl Default for Nagle {
     }
 }
 
-impl Nagle {
+impl NagleState {
     /// Returns the segment for a message that is written at `at`.
-    pub fn place_message<M>(&self, pipe: &Pipe, items: &PipeItems<M>, at: Time) -> NagleDecision {
+    pub fn place_message<M>(
+        &self,
+        pipe: &TcpPipe,
+        items: &PipeItems<M>,
+        at: Time,
+    ) -> NagleDecision {
         match pipe.back(items) {
             Some(last) if last.timing.waits(at) => {
                 let mut timing = last.timing;
@@ -62,7 +67,7 @@ impl Nagle {
     /// Returns the segment for a FIN or reset, which is never held back and flushes earlier writes.
     pub fn place_close<M>(
         &mut self,
-        pipe: &mut Pipe,
+        pipe: &mut TcpPipe,
         items: &mut PipeItems<M>,
         at: Time,
         timers: &TcpTimers,
@@ -74,7 +79,7 @@ impl Nagle {
     /// Transmits the held-back segments at `at`, and returns whether there were any.
     fn release<M>(
         &mut self,
-        pipe: &mut Pipe,
+        pipe: &mut TcpPipe,
         items: &mut PipeItems<M>,
         at: Time,
         timers: &TcpTimers,
@@ -109,7 +114,7 @@ impl Nagle {
     /// Returns whether it releases held-back segments.
     fn answered<M>(
         &mut self,
-        pipe: &mut Pipe,
+        pipe: &mut TcpPipe,
         items: &mut PipeItems<M>,
         at: Time,
         back_at: Time,
@@ -143,14 +148,14 @@ impl Connection {
     pub(crate) fn update_acks<M>(
         &mut self,
         items: &mut PipeItems<M>,
-        side: Side,
+        side: ConnectionSide,
         timing: SegmentTiming,
         timers: &TcpTimers,
     ) -> bool {
         let [forward, backward] = &mut self.pipes;
         let pipe = match side {
-            Side::Initiator => &*forward,
-            Side::Acceptor => &*backward,
+            ConnectionSide::Initiator => &*forward,
+            ConnectionSide::Acceptor => &*backward,
         };
         let arrives_at = pipe.back(items).map_or(Time::NEVER, |last| last.deliver_at);
         let Some(nagle) = &mut self.nagle else {
@@ -161,12 +166,12 @@ impl Connection {
             return false;
         }
         match side {
-            Side::Initiator => {
+            ConnectionSide::Initiator => {
                 nagle.previous_arrives_at = nagle.arrives_at;
                 nagle.expect(arrives_at, timing, timers);
                 false
             }
-            Side::Acceptor => {
+            ConnectionSide::Acceptor => {
                 let at = if timers.proxied {
                     arrives_at
                 } else {

@@ -7,8 +7,8 @@ mod properties;
 
 use super::*;
 use rebound_engine::{
-    ChoiceValue, Distribution, Duration, Fallback, Limits, Phase, Probability, Schedule, Scheduler,
-    TieBreak, Time, World,
+    ChoiceValue, Distribution, Duration, Phase, Probability, ReplayFallback, RunLimits, Schedule,
+    Scheduler, TieBreak, Time, World,
 };
 
 /// One-way delay in most tests; a round trip is 10 ms and R is 210 ms.
@@ -34,12 +34,12 @@ enum Seen {
     Accepted,
     Connected,
     Failed(ConnectFailure),
-    Got(Side, u32),
-    Closed(Side, CloseReason),
+    Got(ConnectionSide, u32),
+    Closed(ConnectionSide, CloseReason),
 }
 
+use ConnectionSide::{Acceptor, Initiator};
 use Seen::{Accepted, Closed, Connected, Failed, Got};
-use Side::{Acceptor, Initiator};
 
 type Step = Box<dyn FnOnce(&mut Wire, &mut Scheduler<Event>)>;
 
@@ -70,17 +70,19 @@ impl World for Wire {
             }
             Event::Net(event) => match self.network.handle(sched, event) {
                 None => {}
-                Some(Notice::Accepted(conn)) => self.log.push((now, conn, Accepted)),
-                Some(Notice::Connected(conn)) => self.log.push((now, conn, Connected)),
-                Some(Notice::ConnectFailed(conn, why)) => self.log.push((now, conn, Failed(why))),
-                Some(Notice::Arrivals(conn, side)) => {
+                Some(NetworkNotification::Accepted(conn)) => self.log.push((now, conn, Accepted)),
+                Some(NetworkNotification::Connected(conn)) => self.log.push((now, conn, Connected)),
+                Some(NetworkNotification::ConnectFailed(conn, why)) => {
+                    self.log.push((now, conn, Failed(why)))
+                }
+                Some(NetworkNotification::Arrivals(conn, side)) => {
                     while let Some((arrival, more)) = self.network.receive(sched, conn, side) {
                         let seen = match arrival {
                             Ok((_, message)) => Got(side, message),
                             Err(closing) => Closed(side, closing),
                         };
                         self.log.push((now, conn, seen));
-                        if more == More::No {
+                        if more == MoreArrivals::No {
                             break;
                         }
                     }
@@ -150,7 +152,7 @@ impl Bench {
         self.sched.schedule(at, Event::Script(place));
     }
 
-    fn send_at(&mut self, ms: u64, conn: ConnId, side: Side, message: u32) {
+    fn send_at(&mut self, ms: u64, conn: ConnId, side: ConnectionSide, message: u32) {
         self.at(ms, move |wire, sched| {
             wire.network.send(sched, sched.now(), conn, side, &message);
         });
@@ -176,7 +178,7 @@ impl Bench {
 
     fn run_to(&mut self, ms: u64) {
         let end = Time::ZERO + Duration::millis(ms);
-        let limits = Limits {
+        let limits = RunLimits {
             heal_at: end,
             load_until: end,
             deadline: end,
@@ -275,7 +277,7 @@ fn losing(losses: &[u64]) -> Bench {
         (name.parse().expect("a name"), ChoiceValue::Number(*losses))
     });
     let choices = choices.collect();
-    (bench.sched.chooser).follow(&Schedule { choices }, Fallback::Calm);
+    (bench.sched.chooser).follow(&Schedule { choices }, ReplayFallback::Calm);
     bench
 }
 

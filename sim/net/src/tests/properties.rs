@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::connection::Content;
+use crate::connection::PipePayload;
 
 /// Returns the log of messages that are sent with these gaps, in microseconds, over a lossy path.
 /// Odd seeds enable Nagle's algorithm.
@@ -130,12 +130,12 @@ fn acts() -> impl Strategy<Value = Act> {
     ]
 }
 
-fn side_of(initiator: bool) -> Side {
+fn side_of(initiator: bool) -> ConnectionSide {
     if initiator { Initiator } else { Acceptor }
 }
 
 /// Returns whether the process at this end considers `conn` open.
-fn has(wire: &Wire, conn: ConnId, side: Side) -> bool {
+fn has(wire: &Wire, conn: ConnId, side: ConnectionSide) -> bool {
     let begun = match side {
         Initiator => Connected,
         Acceptor => Accepted,
@@ -169,7 +169,7 @@ fn perform(
                 if wire.fast_paths {
                     wire.network.send(sched, at, conn, side, &message);
                 } else if wire.network.can_send(conn, side) {
-                    let (index, content) = (conn.index as usize, Content::Message(message));
+                    let (index, content) = (conn.index as usize, PipePayload::Message(message));
                     wire.network.transmit(sched, at, index, side, content);
                 }
             }

@@ -2,7 +2,7 @@
 
 use core::sync::atomic::Ordering::Relaxed;
 
-use crate::abi::Shared;
+use crate::abi::SharedMemoryLayout;
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -10,13 +10,13 @@ const SECOND: u64 = 1_000_000_000;
 const READING: u64 = 20;
 
 /// Advances the monotonic clock by `nanos` and returns it.
-pub(super) fn advance(shared: &Shared, nanos: u64) -> u64 {
+pub(super) fn advance(shared: &SharedMemoryLayout, nanos: u64) -> u64 {
     let now = shared.now.load(Relaxed) + nanos;
     shared.now.store(now, Relaxed);
     now
 }
 
-fn wall_clock(shared: &Shared) -> u64 {
+fn wall_clock(shared: &SharedMemoryLayout) -> u64 {
     advance(shared, READING) + shared.wall_offset.load(Relaxed)
 }
 
@@ -33,7 +33,7 @@ unsafe fn store<T>(address: u64, value: T) {
 
 /// # Safety
 /// As for the system call.
-pub(super) unsafe fn clock_gettime(shared: &Shared, clock: u64, timespec: u64) -> i64 {
+pub(super) unsafe fn clock_gettime(shared: &SharedMemoryLayout, clock: u64, timespec: u64) -> i64 {
     const REALTIME: u32 = 0;
     const REALTIME_COARSE: u32 = 5;
     const TAI: u32 = 11;
@@ -48,7 +48,7 @@ pub(super) unsafe fn clock_gettime(shared: &Shared, clock: u64, timespec: u64) -
 
 /// # Safety
 /// As for the system call.
-pub(super) unsafe fn gettimeofday(shared: &Shared, timeval: u64, timezone: u64) -> i64 {
+pub(super) unsafe fn gettimeofday(shared: &SharedMemoryLayout, timeval: u64, timezone: u64) -> i64 {
     let now = wall_clock(shared);
     // SAFETY: The caller passes a `struct timeval` and a `struct timezone`, or null.
     unsafe {
@@ -60,7 +60,7 @@ pub(super) unsafe fn gettimeofday(shared: &Shared, timeval: u64, timezone: u64) 
 
 /// # Safety
 /// As for the system call.
-pub(super) unsafe fn time(shared: &Shared, result: u64) -> i64 {
+pub(super) unsafe fn time(shared: &SharedMemoryLayout, result: u64) -> i64 {
     let seconds = (wall_clock(shared) / SECOND) as i64;
     // SAFETY: The caller passes a `time_t` or null.
     unsafe { store(result, seconds) };

@@ -5,8 +5,8 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::{exhausted, request};
 use super::{clock, is_virtual};
-use crate::abi::{FIRST_VIRTUAL_FD, Shared, request::*};
-use crate::paths::{Location, locate};
+use crate::abi::{FIRST_VIRTUAL_FD, SharedMemoryLayout, request::*};
+use crate::paths::{FilePathClass, locate};
 use crate::syscall::{self as sys, Arguments, syscall};
 
 /// The virtual duration of `fsync`, in nanoseconds.
@@ -16,7 +16,11 @@ const SYNC: u64 = 100_000;
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-pub(super) unsafe fn dispatch(shared: &Shared, number: u64, arguments: Arguments) -> Option<i64> {
+pub(super) unsafe fn dispatch(
+    shared: &SharedMemoryLayout,
+    number: u64,
+    arguments: Arguments,
+) -> Option<i64> {
     let real = !is_virtual(arguments[0]);
     // SAFETY: Each callee requires no more than the caller guarantees.
     let result = unsafe {
@@ -60,7 +64,7 @@ pub(super) unsafe fn dispatch(shared: &Shared, number: u64, arguments: Arguments
 
 /// # Safety
 /// `path` must be the address of a C string.
-unsafe fn location(path: u64) -> Location {
+unsafe fn location(path: u64) -> FilePathClass {
     // SAFETY: The caller guarantees it.
     locate(unsafe { CStr::from_ptr(path as *const _) }.to_bytes())
 }
@@ -73,9 +77,12 @@ unsafe fn confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i6
     for &index in paths {
         // SAFETY: The argument is a path.
         match unsafe { location(arguments[index]) } {
-            Location::Private(offset) => arguments[index] += offset as u64,
-            Location::PrivateRoot => arguments[index] = c".".as_ptr() as u64,
-            Location::Null | Location::Random | Location::Library | Location::Hidden => {
+            FilePathClass::Private(offset) => arguments[index] += offset as u64,
+            FilePathClass::PrivateRoot => arguments[index] = c".".as_ptr() as u64,
+            FilePathClass::Null
+            | FilePathClass::Random
+            | FilePathClass::Library
+            | FilePathClass::Hidden => {
                 return -sys::ENOENT;
             }
         }
@@ -88,16 +95,16 @@ unsafe fn confined(number: u64, mut arguments: Arguments, paths: &[usize]) -> i6
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-unsafe fn open(shared: &Shared, number: u64, arguments: Arguments, path: usize) -> i64 {
+unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, path: usize) -> i64 {
     // O_WRONLY | O_RDWR | O_CREAT | O_TRUNC
     const MODIFIES: u64 = 0o1103;
     // SAFETY: The caller guarantees it.
     let fd = unsafe {
         match location(arguments[path]) {
-            Location::Random => return request(shared, OPEN_RANDOM, []),
-            Location::Library if arguments[path + 1] & MODIFIES != 0 => return -sys::EACCES,
-            Location::Library | Location::Null => syscall(number, arguments),
-            Location::Private(_) | Location::PrivateRoot | Location::Hidden => {
+            FilePathClass::Random => return request(shared, OPEN_RANDOM, []),
+            FilePathClass::Library if arguments[path + 1] & MODIFIES != 0 => return -sys::EACCES,
+            FilePathClass::Library | FilePathClass::Null => syscall(number, arguments),
+            FilePathClass::Private(_) | FilePathClass::PrivateRoot | FilePathClass::Hidden => {
                 confined(number, arguments, &[path])
             }
         }
@@ -111,7 +118,7 @@ unsafe fn open(shared: &Shared, number: u64, arguments: Arguments, path: usize) 
 
 /// # Safety
 /// The arguments must be valid for `read`.
-unsafe fn read(shared: &Shared, arguments: Arguments) -> i64 {
+unsafe fn read(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
     // SAFETY: The caller guarantees it.
     let count = unsafe { syscall(sys::READ, arguments) };
     if count > 0 && shared.watch_files.load(Relaxed) {
@@ -122,7 +129,7 @@ unsafe fn read(shared: &Shared, arguments: Arguments) -> i64 {
 
 /// # Safety
 /// The arguments must be valid for the call.
-unsafe fn write(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let report = |done| {
         if shared.watch_files.load(Relaxed) {
             request(shared, FILE_WRITE, [arguments[0], done]);

@@ -14,7 +14,7 @@ mod start;
 
 use core::sync::atomic::Ordering::Relaxed;
 
-use crate::abi::{FIRST_VIRTUAL_FD, Shared};
+use crate::abi::{FIRST_VIRTUAL_FD, SharedMemoryLayout};
 use crate::syscall::{self as sys, Arguments};
 
 /// Returns whether the simulator implements `fd`. Standard output and error are the server's log.
@@ -27,7 +27,7 @@ fn is_virtual(fd: u64) -> bool {
 ///
 /// # Safety
 /// The arguments must be valid for the call, as the real kernel would require.
-unsafe fn dispatch(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+unsafe fn dispatch(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let [first, second, ..] = arguments;
     // SAFETY: Each callee requires no more than the caller guarantees.
     unsafe {

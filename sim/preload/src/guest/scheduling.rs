@@ -5,7 +5,7 @@ use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use core::sync::atomic::{AtomicPtr, AtomicU32};
 
 use super::{runtime, signals, start};
-use crate::abi::{MAX_THREADS, RESTART, Shared, request::*};
+use crate::abi::{MAX_THREADS, RESTART, SharedMemoryLayout, request::*};
 use crate::syscall::{self as sys, Arguments, arguments, syscall};
 
 const FUTEX_WAIT: u64 = 0;
@@ -17,14 +17,14 @@ fn futex(word: &AtomicU32, operation: u64, value: u64) {
 }
 
 /// Sleeps until the simulator lets the thread in `slot` run.
-pub(super) fn park(shared: &Shared, slot: usize) {
+pub(super) fn park(shared: &SharedMemoryLayout, slot: usize) {
     while shared.to_thread[slot].swap(0, Acquire) == 0 {
         futex(&shared.to_thread[slot], FUTEX_WAIT, 0);
     }
 }
 
 /// Has the simulator carry out a call. Other threads and servers may run before this returns.
-pub(super) fn call(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+pub(super) fn call(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     loop {
         let slot = shared.thread.load(Relaxed) as usize;
         shared.call.store(number, Relaxed);
@@ -44,12 +44,16 @@ pub(super) fn call(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
 }
 
 /// Like [`call`], with fewer arguments.
-pub(super) fn request<const N: usize>(shared: &Shared, number: u64, given: [u64; N]) -> i64 {
+pub(super) fn request<const N: usize>(
+    shared: &SharedMemoryLayout,
+    number: u64,
+    given: [u64; N],
+) -> i64 {
     call(shared, number, arguments(given))
 }
 
 /// Ends the run because the real machine failed with `errno`.
-pub(super) fn exhausted(shared: &Shared, errno: i64) -> ! {
+pub(super) fn exhausted(shared: &SharedMemoryLayout, errno: i64) -> ! {
     request(shared, EXHAUSTED, [errno as u64]);
     runtime::abort("the simulator resumed a failed process\n")
 }
@@ -64,7 +68,7 @@ pub(super) fn die_with_parent() {
 ///
 /// # Safety
 /// The arguments must be those of a `clone` that does not share memory.
-pub(super) unsafe fn fork(shared: &Shared, arguments: Arguments) -> i64 {
+pub(super) unsafe fn fork(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
     let slot = request(shared, RESERVE_CHILD, []);
     // SAFETY: The child continues on a copy of this stack, as after `fork`.
     let pid = unsafe { syscall(sys::CLONE, arguments) };

@@ -4,7 +4,7 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::request;
 use super::{dispatch, start};
-use crate::abi::{Shared, request::KILLED};
+use crate::abi::{SharedMemoryLayout, request::KILLED};
 use crate::syscall::{self as sys, Arguments, syscall};
 
 /// The kernel kills a process that traps while `SIGSYS` is blocked, so no mask may contain it.
@@ -141,7 +141,7 @@ pub(super) unsafe fn sigaction([signal, new, old, size, ..]: Arguments) -> i64 {
 }
 
 /// Runs the server's handler for the signal that the simulator has posted, if any.
-pub(super) fn deliver_pending(shared: &Shared) {
+pub(super) fn deliver_pending(shared: &SharedMemoryLayout) {
     let signal = u64::from(shared.signal.swap(0, Relaxed));
     if signal == 0 {
         return;

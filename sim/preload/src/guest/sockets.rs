@@ -4,19 +4,19 @@ use core::slice;
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::call;
-use crate::abi::{Descriptor, EPOLL_EVENT_BYTES, JOURNAL_READ, Shared};
+use crate::abi::{EPOLL_EVENT_BYTES, JOURNAL_READ, SharedDescriptorState, SharedMemoryLayout};
 use crate::syscall::{self as sys, Arguments};
 
 const ENTRY_HEADER_BYTES: usize = 8;
 
 /// Returns the cached state of `fd` if the journal has room for an entry with `payload` bytes.
-fn cached(shared: &Shared, fd: u64, payload: usize) -> Option<&Descriptor> {
+fn cached(shared: &SharedMemoryLayout, fd: u64, payload: usize) -> Option<&SharedDescriptorState> {
     let fits = shared.journal.free() >= ENTRY_HEADER_BYTES.saturating_add(payload);
     let descriptor = shared.descriptors.get(fd as u32 as usize);
     descriptor.filter(|_| fits && shared.cached.load(Relaxed))
 }
 
-fn begin_entry(shared: &Shared, fd: u64, length: u32) {
+fn begin_entry(shared: &SharedMemoryLayout, fd: u64, length: u32) {
     let header = u64::from(fd as u32) | u64::from(length) << 32;
     shared.journal.append(&header.to_le_bytes());
 }
@@ -25,7 +25,7 @@ fn begin_entry(shared: &Shared, fd: u64, length: u32) {
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-pub(super) unsafe fn read(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+pub(super) unsafe fn read(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let [fd, buffer, capacity, flags, ..] = arguments;
     if let Some(descriptor) = cached(shared, fd, 0)
         && (number == sys::READ || flags as u32 == 0)
@@ -52,7 +52,7 @@ pub(super) unsafe fn read(shared: &Shared, number: u64, arguments: Arguments) ->
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-pub(super) unsafe fn write(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+pub(super) unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: Arguments) -> i64 {
     let [fd, buffer, count, ..] = arguments;
     let single = [[buffer, count]];
     let parts: &[[u64; 2]] = if number == sys::WRITEV && count as u32 > 0 {
@@ -78,7 +78,7 @@ pub(super) unsafe fn write(shared: &Shared, number: u64, arguments: Arguments) -
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-pub(super) unsafe fn epoll_wait(shared: &Shared, arguments: Arguments) -> i64 {
+pub(super) unsafe fn epoll_wait(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
     let count = call(shared, sys::EPOLL_WAIT, arguments);
     if count > 0 {
         let bytes = count as usize * EPOLL_EVENT_BYTES;

@@ -4,8 +4,8 @@ use core::ffi::c_char;
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
 use super::{runtime, scheduling, signals};
-use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, Shared, request::HELLO};
-use crate::seccomp::{ALLOW, Filter, TRAP, fail_with};
+use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, SharedMemoryLayout, request::HELLO};
+use crate::seccomp::{ALLOW, SeccompFilter, TRAP, fail_with};
 use crate::syscall::{self as sys, syscall, trusted_address};
 
 /// The calls that go straight to the real kernel. They manage the process's own memory and
@@ -40,11 +40,11 @@ const UNTRAPPED: &[u64] = &[
     sys::GETEGID,
 ];
 
-static SHARED: AtomicPtr<Shared> = AtomicPtr::new(core::ptr::null_mut());
+static SHARED: AtomicPtr<SharedMemoryLayout> = AtomicPtr::new(core::ptr::null_mut());
 
 /// Returns the shared memory, or `None` if this process is not the server.
-pub(super) fn shared() -> Option<&'static Shared> {
-    // SAFETY: The pointer is null or refers to a mapping that is never removed. `Shared` is not
+pub(super) fn shared() -> Option<&'static SharedMemoryLayout> {
+    // SAFETY: The pointer is null or refers to a mapping that is never removed. `SharedMemoryLayout` is not
     // `Sync`, but threads use its buffers only while they are scheduled, one at a time.
     unsafe { SHARED.load(Relaxed).as_ref() }
 }
@@ -84,7 +84,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     if event_loop() == 0 {
         return;
     }
-    let bytes = size_of::<Shared>() as u64;
+    let bytes = size_of::<SharedMemoryLayout>() as u64;
     // SAFETY: The environment has at least `LD_PRELOAD` and its terminator, and nothing has read
     // it yet. The mapping is new, and the server has not opened any descriptor.
     let (address, pid) = unsafe {
@@ -104,10 +104,10 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     if address < 0 {
         runtime::abort("the server did not inherit Rebound's shared memory\n");
     }
-    SHARED.store(address as *mut Shared, Relaxed);
+    SHARED.store(address as *mut SharedMemoryLayout, Relaxed);
     scheduling::die_with_parent();
     signals::install();
-    let filter = Filter::new()
+    let filter = SeccompFilter::new()
         .allow_from(trusted_address())
         .on(UNTRAPPED, ALLOW)
         .allow_with_flag(sys::CLONE, sys::CLONE_THREAD)

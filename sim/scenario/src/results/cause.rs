@@ -243,13 +243,13 @@ pub struct CauseSummary {
     /// The reported findings by redirect pattern, such as `A B A`. Missing if no command was
     /// redirected.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub hops: BTreeMap<String, HopsSummary>,
+    pub hops: BTreeMap<String, RedirectPatternSummary>,
 }
 
 /// The findings with one cause and one redirect pattern.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "SweptHops", deny_unknown_fields)]
-pub struct HopsSummary {
+pub struct RedirectPatternSummary {
     /// Runs with such a finding.
     pub runs: u64,
     /// The lowest seed of those runs, as a decimal string.
@@ -319,7 +319,7 @@ impl CausesTally {
 
     pub(super) fn report(&self) -> Causes<CauseSummary> {
         let hops = |(hops, (runs, first)): (&String, &(u64, u64))| {
-            let summary = HopsSummary {
+            let summary = RedirectPatternSummary {
                 runs: *runs,
                 first_seed: first.to_string(),
             };

@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 
 use crate::results::Cause;
-use crate::scenario::Names;
+use crate::scenario::DisplayNames;
 use rebound_client::ClientId;
 use rebound_server::sentinel::{SentinelEvent, SentinelId};
 use rebound_server::valkey::{Addr, CommandKind, NodeId};
@@ -84,7 +84,7 @@ impl FailoverEvent {
     }
 
     /// Describes the event in one sentence.
-    pub fn describe(&self, names: Names<'_>) -> String {
+    pub fn describe(&self, names: DisplayNames<'_>) -> String {
         use FailoverEventKind as Kind;
         let (node, at) = (names.node(self.node), self.at);
         match self.kind {

@@ -16,14 +16,15 @@ const DIGITS: u8 = 2;
 /// A histogram of latencies. It allocates on the first value and never grows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]
-pub struct Latencies {
+#[serde(rename = "Latencies")]
+pub struct LatencyHistogram {
     counts: Option<Box<Histogram<u64>>>,
     /// The exact maximum, in nanoseconds.
     longest: u64,
 }
 
 // Counts and times are integers; the histogram's type leaves `Eq` out.
-impl Eq for Latencies {}
+impl Eq for LatencyHistogram {}
 
 /// Command latencies in nanoseconds. Percentiles are accurate to within 1%.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -41,7 +42,7 @@ pub struct LatencyReport {
     pub max_ns: u64,
 }
 
-impl Latencies {
+impl LatencyHistogram {
     /// Counts a latency, in nanoseconds.
     #[inline]
     pub fn add(&mut self, nanos: u64) {
@@ -68,7 +69,7 @@ impl Latencies {
     }
 
     /// Adds the values of `other`.
-    pub fn merge(&mut self, other: &Latencies) {
+    pub fn merge(&mut self, other: &LatencyHistogram) {
         self.longest = self.longest.max(other.longest);
         if let Some(counts) = &other.counts
             && !counts.is_empty()
@@ -103,8 +104,8 @@ impl Latencies {
 }
 
 /// Serializes as pairs of value and count. The last pair holds the exact maximum, with count zero.
-impl From<Latencies> for Vec<(u64, u64)> {
-    fn from(latencies: Latencies) -> Vec<(u64, u64)> {
+impl From<LatencyHistogram> for Vec<(u64, u64)> {
+    fn from(latencies: LatencyHistogram) -> Vec<(u64, u64)> {
         let Some(counts) = latencies.counts.filter(|counts| !counts.is_empty()) else {
             return Vec::new();
         };
@@ -114,11 +115,11 @@ impl From<Latencies> for Vec<(u64, u64)> {
     }
 }
 
-impl TryFrom<Vec<(u64, u64)>> for Latencies {
+impl TryFrom<Vec<(u64, u64)>> for LatencyHistogram {
     type Error = String;
 
-    fn try_from(pairs: Vec<(u64, u64)>) -> Result<Latencies, String> {
-        let mut latencies = Latencies::default();
+    fn try_from(pairs: Vec<(u64, u64)>) -> Result<LatencyHistogram, String> {
+        let mut latencies = LatencyHistogram::default();
         if let Some((longest, counted)) = pairs.split_last() {
             latencies.longest = longest.0;
             for (value, count) in counted {
@@ -135,8 +136,8 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn of(values: &[u64]) -> Latencies {
-        let mut latencies = Latencies::default();
+    fn of(values: &[u64]) -> LatencyHistogram {
+        let mut latencies = LatencyHistogram::default();
         values.iter().for_each(|value| latencies.add(*value));
         latencies
     }
@@ -150,7 +151,10 @@ mod tests {
         assert!(near(report.p50_ns, 500_000_000), "{report:?}");
         assert!(near(report.p99_ns, 990_000_000), "{report:?}");
         assert!(near(report.p999_ns, 999_000_000), "{report:?}");
-        assert_eq!(Latencies::default().report(), LatencyReport::default());
+        assert_eq!(
+            LatencyHistogram::default().report(),
+            LatencyReport::default()
+        );
     }
 
     proptest! {
@@ -160,7 +164,7 @@ mod tests {
             let rank = (count * 990).div_ceil(1_000);
             let is_fast = |fast: u64| {
                 let pairs = vec![(LOWEST, fast), (HIGHEST, count - fast), (HIGHEST, 0)];
-                Latencies::try_from(pairs).expect("within a day").report().p99_ns < HIGHEST
+                LatencyHistogram::try_from(pairs).expect("within a day").report().p99_ns < HIGHEST
             };
             prop_assert!(is_fast(rank) && !is_fast(rank - 1));
         }
@@ -175,7 +179,7 @@ mod tests {
             sum.merge(&of(&other));
             prop_assert_eq!(&sum, &whole);
             let text = serde_json::to_string(&whole).expect("serializable");
-            prop_assert_eq!(serde_json::from_str::<Latencies>(&text).expect("readable"), whole);
+            prop_assert_eq!(serde_json::from_str::<LatencyHistogram>(&text).expect("readable"), whole);
         }
     }
 }

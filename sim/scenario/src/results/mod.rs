@@ -18,32 +18,34 @@ mod tally;
 #[doc(hidden)]
 pub use crate::compat::results::*;
 pub use crate::scenario::check_config::{
-    BounceConfig, CheckConfig, ConnectionStormConfig, EarlyUnblockConfig, ErrorSurfacedConfig,
-    LinearizabilityConfig, LostMessageConfig, NoPrimaryConfig, OrphanedReplicaConfig,
-    StaleReadConfig, StaleRedirectConfig, StuckClientConfig, ThunderingHerdConfig, Toggle,
-    TwoPrimariesConfig,
+    BounceConfig, CheckConfig, CheckToggle, ConnectionStormConfig, EarlyUnblockConfig,
+    ErrorSurfacedConfig, LinearizabilityConfig, LostMessageConfig, NoPrimaryConfig,
+    OrphanedReplicaConfig, StaleReadConfig, StaleRedirectConfig, StuckClientConfig,
+    ThunderingHerdConfig, TwoPrimariesConfig,
 };
 pub use crate::scenario::check_id::CheckId;
-pub use cause::{Cause, CauseCount, CauseSummary, Causes, HopsSummary};
+pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
 pub use check::{
     CheckItem, CheckKind, CheckOutcome, CheckReport, CheckTotals, Regression, Regressions,
     describe_outcome,
 };
 pub use choices::RecordedChoices;
 pub use detail::{
-    Bins, Bucket, Buckets, DetailReport, DetailTally, FigureContrast, FlaggedVsClean, HeatMap,
-    HeatRow, HeatTally, RunBins,
+    FlaggedCleanContrast, FlaggedVsClean, HeatMap, HeatMapRow, HistogramBucket, LogHistogram,
+    RedirectHeatMapTally, RunBins, SweepDetailReport, SweepDetailTally, TimeBins,
 };
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingData};
-pub use latencies::{Latencies, LatencyReport};
+pub use latencies::{LatencyHistogram, LatencyReport};
 pub use real_servers::{RealServersReport, can_judge};
-pub use resyncs::Resyncs;
+pub use resyncs::ResyncCounts;
 pub use run::{
-    Bounces, CauseGroup, ChainHop, ClientCounts, CommandCounts, Finding, Hops, MODEL, Redirection,
-    RunReport, Verdict, WriteCounts,
+    BounceCounts, CauseGroup, ClientCounts, CommandCounts, Finding, MODEL, RedirectChainHop,
+    RedirectCounts, RedirectEndpoints, RunReport, Verdict, WriteCounts,
 };
-pub use service::{GroupReport, GroupTally, ServiceKind, ServiceReport, ServiceTally};
+pub use service::{
+    ClientGroupReport, ClientGroupTally, LatencyOutageReport, LatencyOutageTally, ReadOrWrite,
+};
 pub use signature::FindingSignature;
-pub use steps::{BudgetStop, StepExample, StepOutcome, StepReport, StepSummary};
-pub use sweep::{ChainLengths, SeedList, SeedSpan, SweepReport, Verdicts, WorstSeed};
-pub use tally::{RankedSeed, SeedTrace, SweepIdentity, SweepTally};
+pub use steps::{BudgetStop, IneffectiveStepExample, StepOutcome, StepReport, StepSummary};
+pub use sweep::{RedirectChainLengths, SeedList, SeedSpan, SweepReport, VerdictCounts, WorstSeed};
+pub use tally::{RankedSeed, SeedTraceHash, SweepIdentity, SweepTally};

@@ -10,7 +10,8 @@ use rebound_server::valkey::Resync;
 /// The resyncs of a replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Resyncs {
+#[serde(rename = "Resyncs")]
+pub struct ResyncCounts {
     /// Partial resyncs.
     pub partial: u64,
     /// Full resyncs by reason: `no-history`, `other-history`, `ahead-of-history`, `no-backlog` or
@@ -18,7 +19,7 @@ pub struct Resyncs {
     pub full: BTreeMap<String, u64>,
 }
 
-impl Resyncs {
+impl ResyncCounts {
     /// Counts one resync.
     pub fn count(&mut self, how: Resync) {
         match how {
@@ -31,7 +32,7 @@ impl Resyncs {
         }
     }
 
-    pub(crate) fn merge(&mut self, others: &Resyncs) {
+    pub(crate) fn merge(&mut self, others: &ResyncCounts) {
         self.partial += others.partial;
         for (why, count) in &others.full {
             *self.full.entry(why.clone()).or_default() += count;

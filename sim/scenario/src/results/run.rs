@@ -8,8 +8,8 @@ use std::sync::Arc;
 use super::CheckId;
 use super::cause::{CauseCount, Causes};
 use super::finding_data::FindingData;
-use super::resyncs::Resyncs;
-use super::service::GroupReport;
+use super::resyncs::ResyncCounts;
+use super::service::ClientGroupReport;
 use super::steps::{BudgetStop, StepReport};
 use rebound_client::ClientId;
 use strum::IntoStaticStr;
@@ -101,17 +101,17 @@ pub struct RunReport {
     /// Lost and duplicated writes.
     pub writes: WriteCounts,
     /// Redirects that were followed.
-    pub hops: Hops,
+    pub hops: RedirectCounts,
     /// Redirects that led back to a node which had already redirected the command.
-    pub bounces: Bounces,
+    pub bounces: BounceCounts,
     /// Errors that reached applications, by code.
     pub errors: BTreeMap<String, u64>,
     /// The latencies, outages and errors of each client group, in the scenario's order.
     #[serde(default)]
-    pub groups: Vec<GroupReport>,
+    pub groups: Vec<ClientGroupReport>,
     /// The resyncs of each node.
     #[serde(default)]
-    pub resyncs: BTreeMap<String, Resyncs>,
+    pub resyncs: BTreeMap<String, ResyncCounts>,
     /// Connections that were opened.
     pub connections_opened: u64,
     /// The first few findings of each cause, sorted by the importance of check and cause, and then
@@ -174,7 +174,8 @@ pub struct WriteCounts {
 /// Redirects of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Hops {
+#[serde(rename = "Hops")]
+pub struct RedirectCounts {
     /// All redirects.
     pub total: u64,
     /// The highest number of redirects of one command.
@@ -187,7 +188,8 @@ pub struct Hops {
 /// Bounces of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Bounces {
+#[serde(rename = "Bounces")]
+pub struct BounceCounts {
     /// All bounces.
     pub total: u64,
     /// The highest number of bounces of one command.
@@ -213,7 +215,7 @@ pub struct Finding {
     /// The command, as `NAME #number` in its client's numbering, where one is concerned.
     pub command: Option<String>,
     /// The redirects of the command, if the finding is about them.
-    pub chain: Vec<ChainHop>,
+    pub chain: Vec<RedirectChainHop>,
     /// An explanation in a sentence or two.
     pub why: String,
     /// The command that replays the run.
@@ -303,16 +305,17 @@ impl Finding {
 /// One redirect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ChainHop {
+#[serde(rename = "ChainHop")]
+pub struct RedirectChainHop {
     /// The virtual time at which the client received it, in nanoseconds.
     pub at_ns: u64,
     /// The details. A chain can have thousands of redirects, so equal ones share them.
     #[serde(flatten)]
-    pub what: Arc<Redirection>,
+    pub what: Arc<RedirectEndpoints>,
 }
 
 // With `flatten`, a parse error would lose its position and the list of expected fields.
-impl<'de> Deserialize<'de> for ChainHop {
+impl<'de> Deserialize<'de> for RedirectChainHop {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields, expecting = "struct ChainHop")]
@@ -325,9 +328,9 @@ impl<'de> Deserialize<'de> for ChainHop {
             belief: String,
         }
         let flat = Flat::deserialize(deserializer)?;
-        Ok(ChainHop {
+        Ok(RedirectChainHop {
             at_ns: flat.at_ns,
-            what: Arc::new(Redirection {
+            what: Arc::new(RedirectEndpoints {
                 node: flat.node,
                 to: flat.to,
                 via: flat.via,
@@ -340,7 +343,8 @@ impl<'de> Deserialize<'de> for ChainHop {
 
 /// The source and target of a redirect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Redirection {
+#[serde(rename = "Redirection")]
+pub struct RedirectEndpoints {
     /// The node that redirected.
     pub node: String,
     /// The address to which it redirected.

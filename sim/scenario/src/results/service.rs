@@ -6,32 +6,32 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::EnumCount;
 
-use super::detail::Buckets;
-use super::latencies::{Latencies, LatencyReport};
+use super::detail::LogHistogram;
+use super::latencies::{LatencyHistogram, LatencyReport};
 use super::run::CommandCounts;
 use rebound_server::valkey::{CommandKind, Flags};
 
 /// Reads and writes, which a failover affects differently.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount)]
-pub enum ServiceKind {
+pub enum ReadOrWrite {
     /// Any node with the data can serve the command.
     Read,
     /// The command needs a primary.
     Write,
 }
 
-impl ServiceKind {
+impl ReadOrWrite {
     /// Both kinds, in the order of reports.
-    pub const ALL: [ServiceKind; ServiceKind::COUNT] = [ServiceKind::Read, ServiceKind::Write];
+    pub const ALL: [ReadOrWrite; ReadOrWrite::COUNT] = [ReadOrWrite::Read, ReadOrWrite::Write];
 
     /// Classifies a command. Any command that needs a primary is a write, including a transaction.
     #[inline]
-    pub fn of(command: CommandKind) -> ServiceKind {
+    pub fn of(command: CommandKind) -> ReadOrWrite {
         let writes = Flags::WRITE.with(Flags::MAY_REPLICATE);
         if command.flags().any(writes) || command == CommandKind::Exec {
-            ServiceKind::Write
+            ReadOrWrite::Write
         } else {
-            ServiceKind::Read
+            ReadOrWrite::Read
         }
     }
 }
@@ -39,7 +39,8 @@ impl ServiceKind {
 /// The service of one client group in one or more runs. Merging is commutative and associative.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct GroupTally {
+#[serde(rename = "GroupTally")]
+pub struct ClientGroupTally {
     /// The group's name.
     pub name: String,
     /// The number of clients, summed over all runs.
@@ -48,36 +49,37 @@ pub struct GroupTally {
     pub commands: CommandCounts,
     /// Errors that reached them, by code.
     pub errors: BTreeMap<String, u64>,
-    /// Latencies and outages, by [`ServiceKind`].
-    pub service: [ServiceTally; ServiceKind::COUNT],
+    /// Latencies and outages, by [`ReadOrWrite`].
+    pub service: [LatencyOutageTally; ReadOrWrite::COUNT],
 }
 
 /// Latencies and outages of one kind of command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ServiceTally {
+#[serde(rename = "ServiceTally")]
+pub struct LatencyOutageTally {
     /// The time from a command's issue to its completion, or to the end of the run.
-    pub latencies: Latencies,
+    pub latencies: LatencyHistogram,
     /// Clients by their longest outage, in nanoseconds; zero for those without one.
-    pub outages: Buckets,
+    pub outages: LogHistogram,
     /// The longest outage, in nanoseconds.
     pub longest_outage: u64,
 }
 
-impl GroupTally {
+impl ClientGroupTally {
     /// Resets the results, keeping the name, the number of clients and the allocations.
     pub fn forget_runs(&mut self) {
         self.commands = CommandCounts::default();
         self.errors.clear();
         for service in &mut self.service {
             service.latencies.clear();
-            service.outages = Buckets::default();
+            service.outages = LogHistogram::default();
             service.longest_outage = 0;
         }
     }
 
     /// Adds other runs of the same group.
-    pub fn merge(&mut self, other: &GroupTally) {
+    pub fn merge(&mut self, other: &ClientGroupTally) {
         self.clients += other.clients;
         self.commands.add(&other.commands);
         for (code, count) in &other.errors {
@@ -91,7 +93,7 @@ impl GroupTally {
     }
 
     /// Merges `more` into `sums`, group by group. An empty `sums` stands for no runs.
-    pub fn merge_all(sums: &mut Vec<GroupTally>, more: &[GroupTally]) {
+    pub fn merge_all(sums: &mut Vec<ClientGroupTally>, more: &[ClientGroupTally]) {
         if sums.is_empty() {
             *sums = more.to_vec();
             return;
@@ -102,8 +104,8 @@ impl GroupTally {
     }
 
     /// Returns the errors of all `groups`, by code.
-    pub fn errors_of(groups: &[GroupTally]) -> BTreeMap<String, u64> {
-        let mut all = GroupTally::default();
+    pub fn errors_of(groups: &[ClientGroupTally]) -> BTreeMap<String, u64> {
+        let mut all = ClientGroupTally::default();
         for (code, count) in groups.iter().flat_map(|group| &group.errors) {
             all.error(code, *count);
         }
@@ -121,9 +123,9 @@ impl GroupTally {
     }
 
     /// Builds the report.
-    pub fn report(&self) -> GroupReport {
+    pub fn report(&self) -> ClientGroupReport {
         let [reads, writes] = &self.service;
-        GroupReport {
+        ClientGroupReport {
             group: self.name.clone(),
             clients: self.clients,
             commands: self.commands.clone(),
@@ -134,9 +136,9 @@ impl GroupTally {
     }
 }
 
-impl ServiceTally {
-    fn report(&self) -> ServiceReport {
-        ServiceReport {
+impl LatencyOutageTally {
+    fn report(&self) -> LatencyOutageReport {
+        LatencyOutageReport {
             latency: self.latencies.report(),
             longest_outage_ns: self.longest_outage,
             clients_with_outage: self.outages.above_zero(),
@@ -147,7 +149,8 @@ impl ServiceTally {
 /// The latencies, outages and errors of a client group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct GroupReport {
+#[serde(rename = "GroupReport")]
+pub struct ClientGroupReport {
     /// The group's name.
     pub group: String,
     /// The number of clients. In a sweep it is summed over all runs.
@@ -157,15 +160,16 @@ pub struct GroupReport {
     /// Errors that reached them, by code.
     pub errors: BTreeMap<String, u64>,
     /// Commands that any node with the data can serve.
-    pub reads: ServiceReport,
+    pub reads: LatencyOutageReport,
     /// Commands that need a primary, transactions included.
-    pub writes: ServiceReport,
+    pub writes: LatencyOutageReport,
 }
 
 /// The latencies and outages of reads or of writes.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ServiceReport {
+#[serde(rename = "ServiceReport")]
+pub struct LatencyOutageReport {
     /// The time from a command's issue to its reply or failure, or to the end of the run. Blocking
     /// pops are omitted, because they wait for an element.
     pub latency: LatencyReport,
@@ -183,12 +187,12 @@ mod tests {
     fn transactions_and_publications_are_writes() {
         for command in [CommandKind::Set, CommandKind::Exec, CommandKind::Publish] {
             assert_eq!(
-                ServiceKind::of(command),
-                ServiceKind::Write,
+                ReadOrWrite::of(command),
+                ReadOrWrite::Write,
                 "{}",
                 command.name()
             );
         }
-        assert_eq!(ServiceKind::of(CommandKind::MGet), ServiceKind::Read);
+        assert_eq!(ReadOrWrite::of(CommandKind::MGet), ReadOrWrite::Read);
     }
 }

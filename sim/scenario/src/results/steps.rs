@@ -86,14 +86,15 @@ pub struct StepSummary {
     pub failed: u64,
     /// The lowest seed in which the step failed, or else the lowest in which it did not take effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub example: Option<StepExample>,
+    pub example: Option<IneffectiveStepExample>,
 }
 
 /// A run in which a step did not take effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct StepExample {
+#[serde(rename = "StepExample")]
+pub struct IneffectiveStepExample {
     /// The seed, as a decimal string.
     pub seed: String,
     /// The reason why the step did not take effect.
@@ -109,7 +110,7 @@ impl StepSummary {
             runs: 1,
             applied: u64::from(step.outcome == StepOutcome::Applied),
             failed: u64::from(step.failed()),
-            example: step.reason.clone().map(|reason| StepExample {
+            example: step.reason.clone().map(|reason| IneffectiveStepExample {
                 seed: seed.to_string(),
                 reason,
             }),

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::CheckId;
 use super::cause::{CauseSummary, Causes};
-use super::detail::DetailReport;
-use super::resyncs::Resyncs;
-use super::run::{Bounces, ClientCounts, CommandCounts, Hops, WriteCounts};
-use super::service::GroupReport;
+use super::detail::SweepDetailReport;
+use super::resyncs::ResyncCounts;
+use super::run::{BounceCounts, ClientCounts, CommandCounts, RedirectCounts, WriteCounts};
+use super::service::ClientGroupReport;
 use super::steps::{BudgetStop, StepSummary};
 
 /// The report of a sweep: `rebound sweep --format json`.
@@ -42,7 +42,7 @@ pub struct SweepReport {
     /// The seeds.
     pub seeds: SeedSpan,
     /// Runs by verdict.
-    pub verdicts: Verdicts,
+    pub verdicts: VerdictCounts,
     /// The number of runs in which each timeline step took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<StepSummary>,
@@ -62,7 +62,7 @@ pub struct SweepReport {
     /// Runs by their longest chain of redirects, shortest first; lengths that no run has are left
     /// out.
     #[serde(default)]
-    pub longest_chains: Vec<ChainLengths>,
+    pub longest_chains: Vec<RedirectChainLengths>,
     /// Findings of each check in all runs.
     pub findings: BTreeMap<String, u64>,
     /// Runs in which each check has a finding.
@@ -73,9 +73,9 @@ pub struct SweepReport {
     #[serde(default)]
     pub causes: Causes<CauseSummary>,
     /// Redirects that were followed.
-    pub hops: Hops,
+    pub hops: RedirectCounts,
     /// Redirects that led back to a node which had already redirected the command.
-    pub bounces: Bounces,
+    pub bounces: BounceCounts,
     /// Logical commands.
     pub commands: CommandCounts,
     /// Clients of all runs.
@@ -84,10 +84,10 @@ pub struct SweepReport {
     pub errors: BTreeMap<String, u64>,
     /// The latencies, outages and errors of each client group in all runs, in the scenario's order.
     #[serde(default)]
-    pub groups: Vec<GroupReport>,
+    pub groups: Vec<ClientGroupReport>,
     /// The resyncs of each node in all runs.
     #[serde(default)]
-    pub resyncs: BTreeMap<String, Resyncs>,
+    pub resyncs: BTreeMap<String, ResyncCounts>,
     /// Connections that were opened.
     pub connections_opened: u64,
     /// Lost and duplicated writes.
@@ -99,7 +99,7 @@ pub struct SweepReport {
     pub digest: String,
     /// Distributions over commands, clients, seeds and time. Present only with `--detail`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub detail: Option<DetailReport>,
+    pub detail: Option<SweepDetailReport>,
 }
 
 impl SweepReport {
@@ -122,7 +122,8 @@ pub struct SeedSpan {
 /// Runs by verdict.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Verdicts {
+#[serde(rename = "Verdicts")]
+pub struct VerdictCounts {
     /// Every step took effect, and no check has a finding.
     pub clean: u64,
     /// At least one finding.
@@ -131,9 +132,9 @@ pub struct Verdicts {
     pub inconclusive: u64,
 }
 
-impl Verdicts {
+impl VerdictCounts {
     /// Adds the counts of `others`.
-    pub fn add(&mut self, others: &Verdicts) {
+    pub fn add(&mut self, others: &VerdictCounts) {
         self.clean += others.clean;
         self.flagged += others.flagged;
         self.inconclusive += others.inconclusive;
@@ -168,7 +169,8 @@ pub struct WorstSeed {
 /// The number of runs whose longest redirect chain is within a range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ChainLengths {
+#[serde(rename = "ChainLengths")]
+pub struct RedirectChainLengths {
     /// The minimum length.
     pub from: u64,
     /// The maximum length, inclusive.

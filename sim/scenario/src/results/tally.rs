@@ -10,14 +10,17 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::CheckId;
 use super::cause::CausesTally;
-use super::detail::{Buckets, DetailTally};
-use super::resyncs::Resyncs;
+use super::detail::{LogHistogram, SweepDetailTally};
+use super::resyncs::ResyncCounts;
 use super::run::{
-    Bounces, ClientCounts, CommandCounts, Hops, MODEL, RunReport, Verdict, WriteCounts,
+    BounceCounts, ClientCounts, CommandCounts, MODEL, RedirectCounts, RunReport, Verdict,
+    WriteCounts,
 };
-use super::service::{GroupTally, ServiceKind};
+use super::service::{ClientGroupTally, ReadOrWrite};
 use super::steps::{BudgetStop, StepSummary};
-use super::sweep::{ChainLengths, SeedList, SeedSpan, SweepReport, Verdicts, WorstSeed};
+use super::sweep::{
+    RedirectChainLengths, SeedList, SeedSpan, SweepReport, VerdictCounts, WorstSeed,
+};
 
 /// The maximum length of each list of seeds.
 const MAX_LISTED: usize = 10;
@@ -26,24 +29,24 @@ const MAX_LISTED: usize = 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SweepTally {
-    verdicts: Verdicts,
-    flagged: Vec<SeedTrace>,
-    inconclusive: Vec<SeedTrace>,
+    verdicts: VerdictCounts,
+    flagged: Vec<SeedTraceHash>,
+    inconclusive: Vec<SeedTraceHash>,
     worst: Vec<RankedSeed>,
     findings: BTreeMap<String, u64>,
     finding_seeds: BTreeMap<String, u64>,
     finding_first: BTreeMap<String, u64>,
     #[serde(default)]
     causes: CausesTally,
-    hops: Hops,
-    bounces: Bounces,
+    hops: RedirectCounts,
+    bounces: BounceCounts,
     commands: CommandCounts,
     clients: ClientCounts,
     errors: BTreeMap<String, u64>,
     #[serde(default)]
-    groups: Vec<GroupTally>,
+    groups: Vec<ClientGroupTally>,
     #[serde(default)]
-    resyncs: BTreeMap<String, Resyncs>,
+    resyncs: BTreeMap<String, ResyncCounts>,
     connections_opened: u64,
     writes: WriteCounts,
     events: u64,
@@ -52,7 +55,7 @@ pub struct SweepTally {
     #[serde(with = "hexadecimal")]
     digest: u128,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    detail: Option<DetailTally>,
+    detail: Option<SweepDetailTally>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     steps: Vec<StepSummary>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -64,7 +67,8 @@ pub struct SweepTally {
 /// A seed and the hash of its run's trace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct SeedTrace {
+#[serde(rename = "SeedTrace")]
+pub struct SeedTraceHash {
     /// The seed.
     pub seed: u64,
     /// The trace's hash.
@@ -78,13 +82,13 @@ pub struct RankedSeed {
     /// The longest chain.
     pub max_chain: u64,
     /// The seed and its trace.
-    pub mark: SeedTrace,
+    pub mark: SeedTraceHash,
 }
 
 impl SweepTally {
     /// Adds the report of the run with `seed`.
     pub fn add(&mut self, seed: u64, run: &RunReport) {
-        let mark = || SeedTrace {
+        let mark = || SeedTraceHash {
             seed,
             trace_hash: run.trace_hash.clone(),
         };
@@ -126,8 +130,8 @@ impl SweepTally {
     }
 
     /// Adds the client groups of one or more runs.
-    pub fn add_groups(&mut self, groups: &[GroupTally]) {
-        GroupTally::merge_all(&mut self.groups, groups);
+    pub fn add_groups(&mut self, groups: &[ClientGroupTally]) {
+        ClientGroupTally::merge_all(&mut self.groups, groups);
     }
 
     /// Adds the runs of `other`. The two tallies must have no seed in common.
@@ -163,14 +167,14 @@ impl SweepTally {
 
     /// Returns the distributions, creating them on first use. The caller must add either every run
     /// to them or none.
-    pub fn detail_mut(&mut self) -> &mut DetailTally {
+    pub fn detail_mut(&mut self) -> &mut SweepDetailTally {
         self.detail.get_or_insert_default()
     }
 
     /// Returns the read and write outages of all groups.
-    fn outages(&self) -> [Buckets; 2] {
-        ServiceKind::ALL.map(|kind| {
-            let mut all = Buckets::default();
+    fn outages(&self) -> [LogHistogram; 2] {
+        ReadOrWrite::ALL.map(|kind| {
+            let mut all = LogHistogram::default();
             for group in &self.groups {
                 all.merge(&group.service[kind as usize].outages);
             }
@@ -186,7 +190,7 @@ impl SweepTally {
         }
     }
 
-    fn add_resyncs(&mut self, more: &BTreeMap<String, Resyncs>) {
+    fn add_resyncs(&mut self, more: &BTreeMap<String, ResyncCounts>) {
         for (node, resyncs) in more {
             self.resyncs.entry(node.clone()).or_default().merge(resyncs);
         }
@@ -197,7 +201,7 @@ impl SweepTally {
         self.writes.duplicated += writes.duplicated;
     }
 
-    fn add_hops(&mut self, hops: &Hops, bounces: &Bounces) {
+    fn add_hops(&mut self, hops: &RedirectCounts, bounces: &BounceCounts) {
         self.hops.total += hops.total;
         self.hops.max_chain = self.hops.max_chain.max(hops.max_chain);
         let histogram = hops.histogram.iter().copied();
@@ -222,7 +226,7 @@ impl SweepTally {
     }
 
     /// Returns the number of runs with each verdict.
-    pub fn verdicts(&self) -> &Verdicts {
+    pub fn verdicts(&self) -> &VerdictCounts {
         &self.verdicts
     }
 
@@ -232,7 +236,7 @@ impl SweepTally {
     }
 
     /// Returns the lowest flagged seeds.
-    pub fn flagged(&self) -> &[SeedTrace] {
+    pub fn flagged(&self) -> &[SeedTraceHash] {
         &self.flagged
     }
 
@@ -243,7 +247,7 @@ impl SweepTally {
 
     /// Builds the report, which does not depend on the order of the runs.
     pub fn report(&self, of: SweepIdentity<'_>) -> SweepReport {
-        let list = |count, marks: &[SeedTrace]| SeedList {
+        let list = |count, marks: &[SeedTraceHash]| SeedList {
             count,
             first: marks.iter().map(|mark| mark.seed.to_string()).collect(),
         };
@@ -290,7 +294,7 @@ impl SweepTally {
             commands: self.commands.clone(),
             clients: self.clients.clone(),
             errors: self.errors.clone(),
-            groups: self.groups.iter().map(GroupTally::report).collect(),
+            groups: self.groups.iter().map(ClientGroupTally::report).collect(),
             resyncs: self.resyncs.clone(),
             connections_opened: self.connections_opened,
             writes: self.writes.clone(),
@@ -349,7 +353,7 @@ fn add_buckets(sums: &mut Vec<u64>, more: impl IntoIterator<Item = (usize, u64)>
 }
 
 /// Returns the non-empty buckets with their ranges.
-fn longest_chains(chains: &[u64]) -> Vec<ChainLengths> {
+fn longest_chains(chains: &[u64]) -> Vec<RedirectChainLengths> {
     let lengths = |(index, seeds): (usize, &u64)| {
         let (from, to) = match index {
             0 => (0, 0),
@@ -359,13 +363,13 @@ fn longest_chains(chains: &[u64]) -> Vec<ChainLengths> {
             }
         };
         let seeds = *seeds;
-        ChainLengths { from, to, seeds }
+        RedirectChainLengths { from, to, seeds }
     };
     let all = chains.iter().enumerate().map(lengths);
     all.filter(|lengths| lengths.seeds > 0).collect()
 }
 
-fn keep_lowest(kept: &mut Vec<SeedTrace>, more: impl IntoIterator<Item = SeedTrace>) {
+fn keep_lowest(kept: &mut Vec<SeedTraceHash>, more: impl IntoIterator<Item = SeedTraceHash>) {
     kept.extend(more);
     kept.sort_unstable();
     kept.truncate(MAX_LISTED);
@@ -458,12 +462,12 @@ mod tests {
                 failed: 1,
                 unfinished: 1,
             },
-            hops: Hops {
+            hops: RedirectCounts {
                 total: chain,
                 max_chain: chain,
                 histogram,
             },
-            bounces: Bounces {
+            bounces: BounceCounts {
                 total: chain / 2,
                 max: chain / 2,
             },

@@ -14,9 +14,9 @@ pub struct CheckConfig {
     /// `bounce`
     pub bounce: BounceConfig,
     /// `lost-write`
-    pub lost_write: Toggle,
+    pub lost_write: CheckToggle,
     /// `duplicate-write`
-    pub duplicate_write: Toggle,
+    pub duplicate_write: CheckToggle,
     /// `two-primaries`
     pub two_primaries: TwoPrimariesConfig,
     /// `no-primary`
@@ -26,11 +26,11 @@ pub struct CheckConfig {
     /// `lost-message`
     pub lost_message: LostMessageConfig,
     /// `undone-migration`
-    pub undone_migration: Toggle,
+    pub undone_migration: CheckToggle,
     /// `two-in-one-epoch`
-    pub two_in_one_epoch: Toggle,
+    pub two_in_one_epoch: CheckToggle,
     /// `unvoted-election`
-    pub unvoted_election: Toggle,
+    pub unvoted_election: CheckToggle,
     /// `error-surfaced`
     pub error_surfaced: ErrorSurfacedConfig,
     /// `connection-storm`
@@ -86,7 +86,8 @@ impl CheckConfig {
 /// The settings of a check without parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct Toggle {
+#[serde(rename = "Toggle")]
+pub struct CheckToggle {
     /// Turns the check on or off.
     pub enabled: bool,
 }
@@ -256,7 +257,7 @@ macro_rules! defaults {
 
 // The checks that are not listed here are off by default.
 defaults! {
-    Toggle { enabled: true },
+    CheckToggle { enabled: true },
     BounceConfig { enabled: true, max_hops: 1 },
     TwoPrimariesConfig { enabled: true, allowed_for: Duration::ZERO },
     NoPrimaryConfig { enabled: true, allowed_for: Duration::secs(5) },

@@ -7,11 +7,11 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use crate::scenario::{Action, ClientGroup, Plan, Selector};
+use crate::scenario::{Action, ClientGroup, HostSelector, Plan};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommand, Policy, Workload};
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelInfo;
-use rebound_server::valkey::{Addr, CallId, Module, NodeId, Reply, Request, WriteId};
+use rebound_server::valkey::{Addr, ExternalRequestId, Module, NodeId, Reply, Request, WriteId};
 
 /// The effects of external clients, each with the client that caused it. Connection slots are
 /// numbered across all clients in dial order and are never reused.
@@ -30,7 +30,7 @@ pub trait ExternalClients: Module {
     fn handle(&mut self, now: Time, input: client::Input, effects: &mut Effects);
 
     /// Executes a request on a Sentinel. Returns `true` if the connection is subscribed afterwards.
-    fn call_sentinel(&mut self, call: CallId, sentinel: &SentinelInfo<'_>) -> bool;
+    fn call_sentinel(&mut self, call: ExternalRequestId, sentinel: &SentinelInfo<'_>) -> bool;
 
     /// Returns `true` once every client has left and none will connect again.
     fn are_gone(&self) -> bool;
@@ -85,10 +85,10 @@ pub trait RecordedClients: Debug + Send + Sync {
     fn file(&self) -> &str;
 
     /// Returns the text of a request, shortened for a story.
-    fn request(&self, call: CallId) -> Option<&str>;
+    fn request(&self, call: ExternalRequestId) -> Option<&str>;
 
     /// Returns the text of the reply to a request, shortened for a story.
-    fn reply(&self, call: CallId) -> Option<&str>;
+    fn reply(&self, call: ExternalRequestId) -> Option<&str>;
 
     /// Maps a write ID of the clients' trace events, which count writes as they are issued, to that
     /// of the servers, which count them as they are executed. Returns `None` if the write changed
@@ -155,11 +155,11 @@ impl Plan {
             visit: Some(recording),
             ..self.clone()
         };
-        let stays = |end: &mut Selector| {
-            if *end == Selector::Group(group) {
-                *end = Selector::Clients;
+        let stays = |end: &mut HostSelector| {
+            if *end == HostSelector::Group(group) {
+                *end = HostSelector::Clients;
             }
-            !matches!(end, Selector::Group(_))
+            !matches!(end, HostSelector::Group(_))
         };
         plan.network.paths.retain_mut(|path| stays(&mut path.from));
         let timeline = plan.timeline.iter_mut().map(|item| &mut item.action);

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::SENTINEL;
-use super::plan::{Action, PathFault, Paths, Plan, Selector, SentinelAction, SentinelTarget};
+use super::plan::{Action, HostSelector, PathFault, Paths, Plan, SentinelAction, SentinelTarget};
 use rebound_server::valkey::Addr;
 
 /// Returns the names of a plan's faults in order, such as `crash/old` and `clog/old>new`. A
@@ -69,7 +69,7 @@ fn path_fault(fault: PathFault) -> &'static str {
 }
 
 fn paths_name(plan: &Plan, paths: &Paths) -> String {
-    let name = |(from, to): &(Selector, Selector)| {
+    let name = |(from, to): &(HostSelector, HostSelector)| {
         format!(
             "{}>{}",
             selector_name(plan, *from),
@@ -80,16 +80,16 @@ fn paths_name(plan: &Plan, paths: &Paths) -> String {
     names.join(",")
 }
 
-fn selector_name(plan: &Plan, selector: Selector) -> String {
+fn selector_name(plan: &Plan, selector: HostSelector) -> String {
     match selector {
-        Selector::All => "all".to_owned(),
-        Selector::Nodes => "nodes".to_owned(),
-        Selector::Node(node) => plan.node_name(node).to_owned(),
-        Selector::Bus => "bus".to_owned(),
-        Selector::BusOf(node) => format!("{}@bus", plan.node_name(node)),
-        Selector::Clients => "clients".to_owned(),
-        Selector::Group(group) => plan.groups[group].name.clone(),
-        Selector::Sentinels => SENTINEL.to_owned(),
-        Selector::Sentinel(sentinel) => plan.names().sentinel(sentinel),
+        HostSelector::All => "all".to_owned(),
+        HostSelector::Nodes => "nodes".to_owned(),
+        HostSelector::Node(node) => plan.node_name(node).to_owned(),
+        HostSelector::Bus => "bus".to_owned(),
+        HostSelector::BusOf(node) => format!("{}@bus", plan.node_name(node)),
+        HostSelector::Clients => "clients".to_owned(),
+        HostSelector::Group(group) => plan.groups[group].name.clone(),
+        HostSelector::Sentinels => SENTINEL.to_owned(),
+        HostSelector::Sentinel(sentinel) => plan.names().sentinel(sentinel),
     }
 }

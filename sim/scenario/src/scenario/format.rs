@@ -11,7 +11,8 @@ use super::check_config::CheckConfig;
 use super::check_id::CheckId;
 use super::plan::{ExpectedVerdict, TriggerMessage};
 use super::string_or_object::{
-    ArrivalWindow, BehaviourName, ConfigOverrides, Ends, Latency, NameList, PolicyChoice,
+    BehaviourName, ClientPolicySpec, ClientStartWindow, ConfigOverrides, Latency, NameList,
+    PathEndHosts,
 };
 use rebound_client::Workload;
 use rebound_engine::{Duration, Schedule};
@@ -67,7 +68,7 @@ pub struct ScenarioFile {
     pub network: NetworkSection,
     /// Groups of clients.
     #[serde(default)]
-    pub clients: Vec<GroupSection>,
+    pub clients: Vec<ClientGroupSection>,
     /// Sentinels that monitor a primary and its replicas. Absent for none.
     pub sentinel: Option<SentinelSection>,
     /// The steps of every run.
@@ -78,10 +79,10 @@ pub struct ScenarioFile {
     pub faults: RandomFaults,
     /// The times at which faults and load end.
     #[serde(default)]
-    pub phases: Phases,
+    pub phases: RunPhasesSection,
     /// The limits at which a run is stopped as inconclusive.
     #[serde(default)]
-    pub budget: Budget,
+    pub budget: RunBudgetSection,
     /// The order of events at the same nanosecond.
     #[serde(default)]
     pub tie_break: TieBreakSpec,
@@ -170,7 +171,7 @@ pub struct NetworkSection {
     /// Paths with other settings. Later entries override earlier ones.
     pub paths: Vec<PathSpec>,
     /// The kernel's TCP timers. Defaults are Linux's.
-    pub tcp: Tcp,
+    pub tcp: TcpTimersSection,
 }
 
 /// The connections that some hosts open to others, in both directions.
@@ -179,15 +180,15 @@ pub struct NetworkSection {
 pub struct PathSpec {
     /// The hosts that connect: `all`, `nodes`, `clients`, `sentinel`, a node or a group. A cluster
     /// also has `bus`, and `NODE@bus` for a node's end of the cluster bus.
-    pub from: Ends,
+    pub from: PathEndHosts,
     /// The hosts that accept: `all`, `nodes` or a node. A cluster also has `bus` and `NODE@bus`.
-    pub to: Ends,
+    pub to: PathEndHosts,
     /// One-way delay from `from` to `to`. Default: the network's.
     pub latency: Option<Latency>,
     /// Segments lost, in parts per million. Default: the network's.
     pub loss_ppm: Option<u32>,
     /// The opposite direction, if it differs.
-    pub backward: Option<Backward>,
+    pub backward: Option<ReversePathSpec>,
 }
 
 /// The opposite direction of a path.
@@ -197,7 +198,8 @@ pub struct PathSpec {
     default,
     expecting = "the backward direction, which is an object"
 )]
-pub struct Backward {
+#[serde(rename = "Backward")]
+pub struct ReversePathSpec {
     /// One-way delay. Default: the path's.
     pub latency: Option<Latency>,
     /// Segments lost, in parts per million. Default: the path's.
@@ -211,7 +213,8 @@ pub struct Backward {
     default,
     expecting = "TCP's timers, which are an object"
 )]
-pub struct Tcp {
+#[serde(rename = "Tcp")]
+pub struct TcpTimersSection {
     /// Minimum retransmission timeout (`tcp_rto_min_us`). Default 200ms.
     pub rto_min: Option<Duration>,
     /// Timeout of the first SYN (`TCP_TIMEOUT_INIT`). Default 1s.
@@ -238,7 +241,7 @@ pub struct Tcp {
     expecting = "a group of clients, which is an object"
 )]
 #[serde(rename = "Group")]
-pub struct GroupSection {
+pub struct ClientGroupSection {
     /// The group's name.
     pub name: String,
     /// The number of clients. Default 1; at most 100,000 in all groups.
@@ -248,10 +251,10 @@ pub struct GroupSection {
     /// otherwise ask `sentinel/0` first.
     pub start: Option<NameList>,
     /// The start time, or an interval from which it is drawn uniformly. Default: 0 to 100ms.
-    pub arrive: Option<ArrivalWindow>,
+    pub arrive: Option<ClientStartWindow>,
     /// The client library: a preset's name, or an object with `preset` and overrides. Default
     /// `valkey-go`; in a cluster `valkey-go-cluster`.
-    pub policy: Option<PolicyChoice>,
+    pub policy: Option<ClientPolicySpec>,
     /// Sends READONLY on each connection. Default: the policy's setting.
     pub readonly: Option<bool>,
     /// The commands that the applications issue.
@@ -400,9 +403,9 @@ pub enum ActionSpec {
     /// A latency spike on the paths.
     Spike {
         /// The hosts that connect.
-        from: Ends,
+        from: PathEndHosts,
         /// The hosts that accept.
-        to: Ends,
+        to: PathEndHosts,
         /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
@@ -414,9 +417,9 @@ pub enum ActionSpec {
     /// More segments are lost on the paths for a while.
     Loss {
         /// The hosts that connect.
-        from: Ends,
+        from: PathEndHosts,
         /// The hosts that accept.
-        to: Ends,
+        to: PathEndHosts,
         /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
@@ -428,9 +431,9 @@ pub enum ActionSpec {
     /// Open connections are reset; data in flight is lost.
     Reset {
         /// The hosts that connect.
-        from: Ends,
+        from: PathEndHosts,
         /// The hosts that accept.
-        to: Ends,
+        to: PathEndHosts,
         /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
@@ -498,9 +501,9 @@ pub type ServerConfig = serde_json::Map<String, serde_json::Value>;
 #[serde(rename = "Between")]
 pub struct PathOutage {
     /// The hosts that connect.
-    pub from: Ends,
+    pub from: PathEndHosts,
     /// The hosts that accept.
-    pub to: Ends,
+    pub to: PathEndHosts,
     /// Also affects connections opened in the opposite direction. Default false.
     #[serde(default)]
     pub both_ways: bool,
@@ -559,7 +562,8 @@ pub struct RandomFaultSpec {
     default,
     expecting = "the phases, which are an object"
 )]
-pub struct Phases {
+#[serde(rename = "Phases")]
+pub struct RunPhasesSection {
     /// The time at which every fault heals. Default 5s, or `load_until` if that is earlier.
     pub faults_until: Option<Duration>,
     /// The time at which clients stop issuing commands. Default 3s after `faults_until`.
@@ -575,7 +579,8 @@ pub struct Phases {
     default,
     expecting = "the budget, which is an object"
 )]
-pub struct Budget {
+#[serde(rename = "Budget")]
+pub struct RunBudgetSection {
     /// Events. Default 50,000,000.
     pub max_events: Option<u64>,
     /// Pending events, messages in flight and open connections at one time. Default 2,000,000.

@@ -1,15 +1,15 @@
 //! The limits of live runs: the parts of a scenario that cannot run on real servers in real time.
 
-use super::plan::{Action, NodePlan, PathFault, Paths, Plan, Selector, SentinelAction};
+use super::plan::{Action, HostSelector, NodePlan, PathFault, Paths, Plan, SentinelAction};
 use super::request::request;
 use super::resolve::is_default_latency;
-use rebound_engine::{Distribution, Duration, Fallback, Probability};
+use rebound_engine::{Distribution, Duration, Probability, ReplayFallback};
 use rebound_net::{HostId, TcpTimers};
 use rebound_server::valkey::{Config, HASH_SLOTS, Parameter, Persistence};
 
 /// A part of a scenario that prevents a live run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LiveObstacle {
+pub struct LiveRunObstacle {
     /// The path in the scenario, such as `timeline[2]`.
     pub place: String,
     /// The reason, as a clause for an error message.
@@ -24,7 +24,7 @@ const SCENARIO_CHOICES: [&str; 8] = [
 
 /// The fallback for choices that `choices` does not name, in a model run that mirrors a live one:
 /// the scenario's own choices take their defaults, and the seed decides the others.
-pub const LIVE_FALLBACK: Fallback = Fallback::SeededBut(&SCENARIO_CHOICES);
+pub const LIVE_FALLBACK: ReplayFallback = ReplayFallback::SeededBut(&SCENARIO_CHOICES);
 
 /// More clients than this would measure the machine that they share with the servers.
 const MAX_CLIENTS: u32 = 200;
@@ -32,10 +32,10 @@ const MAX_NODES: usize = 8;
 
 /// Returns everything in `plan` that prevents a live run. The scenario's behaviour is ignored,
 /// since real servers have their own.
-pub fn live_obstacles(plan: &Plan) -> Vec<LiveObstacle> {
+pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
     let mut found = Vec::new();
     let mut refuse = |place: String, why: &str| {
-        found.push(LiveObstacle {
+        found.push(LiveRunObstacle {
             place,
             why: why.to_owned(),
         });
@@ -212,7 +212,7 @@ fn action_obstacle(plan: &Plan, action: &Action) -> Option<String> {
 }
 
 fn paths_obstacle(plan: &Plan, paths: &Paths) -> Option<String> {
-    let real = |end: Selector| {
+    let real = |end: HostSelector| {
         let mut hosts = (0..plan.hosts()).map(HostId);
         hosts.any(|host| plan.selects(end, host))
     };

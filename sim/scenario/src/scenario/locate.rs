@@ -4,7 +4,7 @@
 /// `timeline[2].do.crash`. `json` must be well-formed. If the value is absent, this returns the
 /// position of its nearest ancestor.
 pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
-    let mut scanner = Scanner {
+    let mut scanner = JsonPathScanner {
         bytes: json.as_bytes(),
         at: 0,
     };
@@ -12,8 +12,8 @@ pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
     let mut found = scanner.at;
     for segment in segments(path) {
         let entered = match segment {
-            PathPart::Key(key) => scanner.enter_key(key),
-            PathPart::Index(index) => scanner.enter_index(index),
+            JsonPathPart::Key(key) => scanner.enter_key(key),
+            JsonPathPart::Index(index) => scanner.enter_index(index),
         };
         match entered {
             Some(()) => found = scanner.at,
@@ -26,26 +26,28 @@ pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
     Some((line, column))
 }
 
-enum PathPart<'p> {
+enum JsonPathPart<'p> {
     Key(&'p str),
     Index(usize),
 }
 
-fn segments(path: &str) -> impl Iterator<Item = PathPart<'_>> {
+fn segments(path: &str) -> impl Iterator<Item = JsonPathPart<'_>> {
     path.split(['.', '['])
         .filter(|part| !part.is_empty())
         .map(|part| match part.strip_suffix(']') {
-            Some(index) => index.parse().map_or(PathPart::Key(part), PathPart::Index),
-            None => PathPart::Key(part),
+            Some(index) => index
+                .parse()
+                .map_or(JsonPathPart::Key(part), JsonPathPart::Index),
+            None => JsonPathPart::Key(part),
         })
 }
 
-struct Scanner<'j> {
+struct JsonPathScanner<'j> {
     bytes: &'j [u8],
     at: usize,
 }
 
-impl Scanner<'_> {
+impl JsonPathScanner<'_> {
     fn peek(&self) -> Option<u8> {
         self.bytes.get(self.at).copied()
     }

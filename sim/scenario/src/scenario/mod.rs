@@ -26,19 +26,20 @@ mod validation_status;
 pub use crate::compat::scenario::*;
 pub use error::{ScenarioError, reword_serde_error};
 pub use fault_names::fault_names;
-pub use live_support::{LIVE_FALLBACK, LiveObstacle, live_obstacles};
+pub use live_support::{LIVE_FALLBACK, LiveRunObstacle, live_obstacles};
 pub use load::{load, parse, schema};
 pub use locate::position_of;
-pub use names::{HostRole, Names};
+pub use names::{DisplayNames, HostRole};
 pub use plan::{
-    Action, ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults, NetworkPlan,
-    NodePlan, PathFault, PathPlan, Paths, Plan, SENTINEL, Selector, SentinelAction, SentinelPlan,
-    SentinelTarget, StepTiming, TimelineItem, Trigger, TriggerMessage,
+    Action, ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults,
+    HostSelector, NetworkPlan, NodePlan, PathFault, PathPlan, Paths, Plan, SENTINEL,
+    SentinelAction, SentinelPlan, SentinelTarget, StepTiming, TimelineItem, Trigger,
+    TriggerMessage,
 };
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
 
-pub use real::{Condition, RealPlan, ServerSetting};
+pub use real::{RealServerCondition, RealServerPlan, ServerSetting};
 pub use rebound_server::text::{
     escape, hint, is_unprintable, nearest, no_such, quoted, shell_path, shell_word, truncate,
 };

@@ -9,24 +9,24 @@ use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
 impl Plan {
     /// Returns the display names of the plan's nodes, clients, hosts and addresses.
-    pub fn names(&self) -> Names<'_> {
-        Names::new(self)
+    pub fn names(&self) -> DisplayNames<'_> {
+        DisplayNames::new(self)
     }
 }
 
 /// A view of a plan that maps identifiers to display names.
 #[derive(Copy, Clone)]
-pub struct Names<'a> {
+pub struct DisplayNames<'a> {
     plan: &'a Plan,
 }
 
-impl<'a> Names<'a> {
+impl<'a> DisplayNames<'a> {
     /// The name of the operator, who is not one of the plan's hosts.
     pub const OPERATOR: &'static str = "the operator";
 
     /// Creates the view of `plan`.
-    pub fn new(plan: &'a Plan) -> Names<'a> {
-        Names { plan }
+    pub fn new(plan: &'a Plan) -> DisplayNames<'a> {
+        DisplayNames { plan }
     }
 
     /// Returns the scenario's name.
@@ -49,7 +49,7 @@ impl<'a> Names<'a> {
         match self.role(host) {
             HostRole::Node(node) => self.node(node).to_owned(),
             HostRole::Client(client) => self.client(client),
-            HostRole::Operator => Names::OPERATOR.to_owned(),
+            HostRole::Operator => DisplayNames::OPERATOR.to_owned(),
             HostRole::Sentinel(sentinel) => self.sentinel(sentinel),
         }
     }

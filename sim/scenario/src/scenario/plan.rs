@@ -3,9 +3,9 @@
 use super::check_config::CheckConfig;
 use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
-use super::real::RealPlan;
+use super::real::RealServerPlan;
 use rebound_client::{ClientId, Policy, Workload};
-use rebound_engine::{Duration, Fallback, Limits, Probability, Schedule, TieBreak, Time};
+use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
 use rebound_net::{Direction, HostId, PathProfile, TcpTimers};
 use rebound_server::sentinel::{
     InstanceId, SentinelCommand, SentinelConfig, SentinelEvent, SentinelId,
@@ -57,19 +57,19 @@ pub struct Plan {
     /// The random faults.
     pub faults: Faults,
     /// Phases and budgets.
-    pub limits: Limits,
+    pub limits: RunLimits,
     /// The order of simultaneous events.
     pub tie_break: TieBreak,
     /// Fixed random choices, or `None` if the seed decides.
     pub choices: Option<Arc<Schedule>>,
     /// The fallback for choices that [`Plan::choices`] does not name.
-    pub unnamed: Fallback,
+    pub unnamed: ReplayFallback,
     /// The checks.
     pub checks: CheckConfig,
     /// The expected results of a sweep, by behaviour.
     pub expect: Vec<Expectation>,
     /// The settings and trigger conditions that only real servers use.
-    pub real: RealPlan,
+    pub real: RealServerPlan,
 }
 
 /// A server.
@@ -142,9 +142,9 @@ pub struct NetworkPlan {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PathPlan {
     /// The hosts that connect.
-    pub from: Selector,
+    pub from: HostSelector,
     /// The hosts that accept. Clients never do.
-    pub to: Selector,
+    pub to: HostSelector,
     /// The forward direction's index in [`NetworkPlan::profiles`].
     pub forward: usize,
     /// The backward direction's index.
@@ -153,7 +153,7 @@ pub struct PathPlan {
 
 /// A set of hosts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Selector {
+pub enum HostSelector {
     /// All hosts.
     All,
     /// All servers, with their ends of the cluster bus.
@@ -234,7 +234,7 @@ pub enum Trigger {
     Receives(NodeId, TriggerMessage),
     /// This Sentinel, or any for `None`, logs this event.
     Says(Option<SentinelId>, SentinelEvent),
-    /// A real server meets the condition at this index of [`RealPlan::conditions`].
+    /// A real server meets the condition at this index of [`RealServerPlan::conditions`].
     Real(u16),
 }
 
@@ -254,7 +254,7 @@ pub enum TriggerMessage {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Paths {
     /// Pairs of the hosts that connect and the hosts that accept.
-    pub ends: Vec<(Selector, Selector)>,
+    pub ends: Vec<(HostSelector, HostSelector)>,
     /// `true` if connections opened in the opposite direction are included.
     pub both_ways: bool,
 }
@@ -621,21 +621,21 @@ impl Plan {
     }
 
     /// Returns `true` if `selector` includes `host`.
-    pub fn selects(&self, selector: Selector, host: HostId) -> bool {
+    pub fn selects(&self, selector: HostSelector, host: HostId) -> bool {
         match selector {
-            Selector::All => true,
-            Selector::Nodes => self.node_at(host).is_some(),
-            Selector::Node(node) => self.node_at(host) == Some(node),
-            Selector::Bus => self
+            HostSelector::All => true,
+            HostSelector::Nodes => self.node_at(host).is_some(),
+            HostSelector::Node(node) => self.node_at(host) == Some(node),
+            HostSelector::Bus => self
                 .node_at(host)
                 .is_some_and(|node| host != self.node_host(node)),
-            Selector::BusOf(node) => host == self.bus_host(node),
-            Selector::Clients => self.client_at(host).is_some(),
-            Selector::Group(group) => self
+            HostSelector::BusOf(node) => host == self.bus_host(node),
+            HostSelector::Clients => self.client_at(host).is_some(),
+            HostSelector::Group(group) => self
                 .client_at(host)
                 .is_some_and(|client| self.group_of(client.0).0 == group),
-            Selector::Sentinels => self.sentinel_at(host).is_some(),
-            Selector::Sentinel(sentinel) => self.sentinel_host(sentinel) == host,
+            HostSelector::Sentinels => self.sentinel_at(host).is_some(),
+            HostSelector::Sentinel(sentinel) => self.sentinel_host(sentinel) == host,
         }
     }
 }

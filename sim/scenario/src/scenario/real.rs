@@ -9,19 +9,19 @@ pub type ServerSetting = (String, String);
 /// The settings and trigger conditions of real servers.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct RealPlan {
+pub struct RealServerPlan {
     /// For each node, the scenario's `server_config` followed by its own.
     pub node_settings: Vec<Vec<ServerSetting>>,
     /// The `server_config` of the Sentinels.
     pub sentinel_settings: Vec<ServerSetting>,
     /// The conditions that [`Trigger::Real`] refers to, each with its process.
-    pub conditions: Vec<(InstanceId, Condition)>,
+    pub conditions: Vec<(InstanceId, RealServerCondition)>,
 }
 
 /// An event that a step can wait for only on a real server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Condition {
+pub enum RealServerCondition {
     /// It has logged a line that contains this text.
     Logs(String),
     /// It is about to write a file whose name contains this text.
@@ -31,11 +31,11 @@ pub enum Condition {
 }
 
 /// Formats the condition in the past tense, such as `logged "Ready"`.
-impl std::fmt::Display for Condition {
+impl std::fmt::Display for RealServerCondition {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Condition::Logs(text) => write!(f, "logged {}", super::quoted(text)),
-            Condition::Writes(file) | Condition::Wrote(file) => {
+            RealServerCondition::Logs(text) => write!(f, "logged {}", super::quoted(text)),
+            RealServerCondition::Writes(file) | RealServerCondition::Wrote(file) => {
                 write!(f, "wrote {}", super::quoted(file))
             }
         }
@@ -43,7 +43,7 @@ impl std::fmt::Display for Condition {
 }
 
 impl TimelineItem {
-    /// Returns `true` if the step's trigger is a [`Condition`].
+    /// Returns `true` if the step's trigger is a [`RealServerCondition`].
     pub(super) fn waits_for_real_server(&self) -> bool {
         let StepTiming::When { trigger, .. } = self.occasion else {
             return false;

@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 
 use rebound_client::{PRESETS, Policy};
 use rebound_engine::Duration;
-use rebound_server::valkey::{BEHAVIOURS, Config, Defect, Remedy};
+use rebound_server::valkey::{BEHAVIOURS, Config, InjectedDefect, Remedy};
 
 /// A distribution of delays: a duration, or an object that names a shape.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,13 +21,14 @@ pub enum Latency {
     /// A constant delay.
     Constant(Duration),
     /// A random delay.
-    Shape(Shape),
+    Shape(DelayDistributionShape),
 }
 
 /// The distribution of a random delay.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Shape {
+#[serde(rename = "Shape")]
+pub enum DelayDistributionShape {
     /// Every duration from `low` to `high`, equally likely.
     Uniform {
         /// The minimum.
@@ -76,7 +77,8 @@ impl<'de> Deserialize<'de> for Latency {
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Latency, A::Error> {
-                Shape::deserialize(MapAccessDeserializer::new(map)).map(Latency::Shape)
+                DelayDistributionShape::deserialize(MapAccessDeserializer::new(map))
+                    .map(Latency::Shape)
             }
         }
         from.deserialize_any(LatencyVisitor)
@@ -91,14 +93,14 @@ impl JsonSchema for Latency {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "description": "A distribution of delays: a duration, or a shape.",
-            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<Shape>()]
+            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<DelayDistributionShape>()]
         })
     }
 }
 
 /// The interval in which clients start. A single time is an empty interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ArrivalWindow {
+pub struct ClientStartWindow {
     /// The earliest.
     pub from: Duration,
     /// The latest.
@@ -116,32 +118,32 @@ struct TimeRange {
     to: Duration,
 }
 
-impl<'de> Deserialize<'de> for ArrivalWindow {
+impl<'de> Deserialize<'de> for ClientStartWindow {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         struct ArrivalVisitor;
         impl<'de> Visitor<'de> for ArrivalVisitor {
-            type Value = ArrivalWindow;
+            type Value = ClientStartWindow;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a time such as \"100ms\", or an object with \"from\" and \"to\"")
             }
 
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<ArrivalWindow, E> {
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<ClientStartWindow, E> {
                 let at = Duration::parse(text).map_err(E::custom)?;
-                Ok(ArrivalWindow { from: at, to: at })
+                Ok(ClientStartWindow { from: at, to: at })
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ArrivalWindow, A::Error> {
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ClientStartWindow, A::Error> {
                 let TimeRange { from, to } =
                     TimeRange::deserialize(MapAccessDeserializer::new(map))?;
-                Ok(ArrivalWindow { from, to })
+                Ok(ClientStartWindow { from, to })
             }
         }
         from.deserialize_any(ArrivalVisitor)
     }
 }
 
-impl JsonSchema for ArrivalWindow {
+impl JsonSchema for ClientStartWindow {
     fn schema_name() -> Cow<'static, str> {
         "Arrival".into()
     }
@@ -192,21 +194,21 @@ impl<'de> Deserialize<'de> for NameList {
 
 /// The hosts at one end of a set of paths: the union of one or more names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ends(pub Vec<String>);
+pub struct PathEndHosts(pub Vec<String>);
 
-impl<'de> Deserialize<'de> for Ends {
+impl<'de> Deserialize<'de> for PathEndHosts {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let names = from.deserialize_any(NameListVisitor(
             "the name of a host or set of hosts, or a list of names",
         ))?;
-        Ok(Ends(match names {
+        Ok(PathEndHosts(match names {
             NameList::One(name) => vec![name],
             NameList::Several(names) => names,
         }))
     }
 }
 
-impl JsonSchema for Ends {
+impl JsonSchema for PathEndHosts {
     fn schema_name() -> Cow<'static, str> {
         "Ends".into()
     }
@@ -235,31 +237,34 @@ fn names_schema(description: &str) -> Schema {
 
 /// A client policy: a preset with overrides.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PolicyChoice {
+pub struct ClientPolicySpec {
     /// The preset's name.
     pub preset: String,
     /// Fields of [`Policy`] that replace the preset's.
     pub overrides: Map<String, Value>,
 }
 
-impl<'de> Deserialize<'de> for PolicyChoice {
+impl<'de> Deserialize<'de> for ClientPolicySpec {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         struct PolicyVisitor;
         impl<'de> Visitor<'de> for PolicyVisitor {
-            type Value = PolicyChoice;
+            type Value = ClientPolicySpec;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a policy's name such as \"valkey-go\", or an object with \"preset\" and overrides")
             }
 
-            fn visit_str<E: de::Error>(self, name: &str) -> Result<PolicyChoice, E> {
-                Ok(PolicyChoice {
+            fn visit_str<E: de::Error>(self, name: &str) -> Result<ClientPolicySpec, E> {
+                Ok(ClientPolicySpec {
                     preset: name.to_owned(),
                     overrides: Map::new(),
                 })
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<PolicyChoice, A::Error> {
+            fn visit_map<A: MapAccess<'de>>(
+                self,
+                mut map: A,
+            ) -> Result<ClientPolicySpec, A::Error> {
                 let mut preset: Option<String> = None;
                 let mut overrides = Map::new();
                 while let Some(key) = map.next_key::<String>()? {
@@ -273,14 +278,14 @@ impl<'de> Deserialize<'de> for PolicyChoice {
                     }
                 }
                 let preset = preset.ok_or_else(|| de::Error::missing_field("preset"))?;
-                Ok(PolicyChoice { preset, overrides })
+                Ok(ClientPolicySpec { preset, overrides })
             }
         }
         from.deserialize_any(PolicyVisitor)
     }
 }
 
-impl JsonSchema for PolicyChoice {
+impl JsonSchema for ClientPolicySpec {
     fn schema_name() -> Cow<'static, str> {
         "PolicyChoice".into()
     }
@@ -366,11 +371,11 @@ impl JsonSchema for BehaviourName {
         let remedies = Remedy::ALL.map(Remedy::name);
         let release = r"[0-9]+\.[0-9]+(\.[0-9]+)?";
         let versions = format!("{}|{release}", pattern(&names));
-        let defects = Defect::ALL.map(Defect::name).join("|");
+        let defects = InjectedDefect::ALL.map(InjectedDefect::name).join("|");
         let combination = format!(
             "^({versions})(\\+({}))*({}({defects}))?$",
             pattern(&remedies),
-            Defect::BUT
+            InjectedDefect::BUT
         );
         json_schema!({
             "description": "A server's version (any release of it), or a version with remedies \

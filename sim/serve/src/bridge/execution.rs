@@ -3,14 +3,14 @@
 
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{
-    CallId, CallOutcome, CommandKind, ErrorKind, Module, ModuleContext, Reply,
+    CommandKind, ErrorKind, ExternalRequestId, Module, ModuleCallOutcome, ModuleContext, Reply,
 };
 
-use super::{Bridge, Frontend};
+use super::{ClientFrontend, RealClientBridge};
 use crate::commands::{
     CommandCall, CommandError, ConnectionMode, HandlerResult, ServedCommand, ServerIdentity,
 };
-use crate::resp::{Frame, Protocol};
+use crate::resp::{Protocol, RespFrame};
 
 /// The limit on distinct unknown commands that are counted by name.
 const MAX_UNKNOWN_COMMANDS: usize = 100;
@@ -18,29 +18,29 @@ const MAX_UNKNOWN_COMMANDS: usize = 100;
 /// The content of a reply. The model's `Reply` only refers to it while it crosses the network.
 #[derive(Debug, Default)]
 pub(super) struct PreparedReply {
-    pub frame: Option<Frame>,
+    pub frame: Option<RespFrame>,
     /// The connection's new mode, if the request changed it.
     pub mode: Option<ConnectionMode>,
     /// For `EXEC`, the queued requests whose replies it contains.
-    pub queued: Vec<CallId>,
+    pub queued: Vec<ExternalRequestId>,
 }
 
-impl<O: Frontend> Bridge<'_, O> {
-    pub(super) fn prepare(&mut self, call: CallId, frame: Frame) {
+impl<O: ClientFrontend> RealClientBridge<'_, O> {
+    pub(super) fn prepare(&mut self, call: ExternalRequestId, frame: RespFrame) {
         self.size += frame.size();
         self.prepared.entry(call).or_default().frame = Some(frame);
     }
 
-    pub(super) fn take_prepared(&mut self, call: CallId) -> PreparedReply {
+    pub(super) fn take_prepared(&mut self, call: ExternalRequestId) -> PreparedReply {
         let prepared = self.prepared.remove(&call).unwrap_or_default();
-        self.size -= prepared.frame.as_ref().map_or(0, Frame::size);
+        self.size -= prepared.frame.as_ref().map_or(0, RespFrame::size);
         prepared
     }
 
     /// Returns the execution context of a request, and its entry in the command table.
     fn context_of(
         &mut self,
-        call: CallId,
+        call: ExternalRequestId,
         server: ServerIdentity,
     ) -> (CommandCall<'_>, Option<&'static ServedCommand>) {
         let exchange = &self.transcript.exchanges[call.0 as usize];
@@ -55,32 +55,41 @@ impl<O: Frontend> Bridge<'_, O> {
     }
 
     /// Stores a handler's result, and returns the outcome that the model sees.
-    fn settle(&mut self, call: CallId, answer: HandlerResult) -> CallOutcome {
+    fn settle(&mut self, call: ExternalRequestId, answer: HandlerResult) -> ModuleCallOutcome {
         let (frame, reply) = match answer {
             Ok(frame) => (frame, Reply::Module(call)),
-            Err(CommandError::Usage(text)) => (Frame::Error(text), Reply::Module(call)),
-            Err(CommandError::Refused(error, text)) => (Frame::Error(text), Reply::Error(error)),
+            Err(CommandError::Usage(text)) => (RespFrame::Error(text), Reply::Module(call)),
+            Err(CommandError::Refused(error, text)) => {
+                (RespFrame::Error(text), Reply::Error(error))
+            }
             Err(CommandError::Unknown { what, text }) => {
                 let unknown = &mut self.transcript.unknown;
                 let has_room = unknown.len() < MAX_UNKNOWN_COMMANDS || unknown.contains_key(&what);
                 let name = if has_room { what } else { "others".to_owned() };
                 *unknown.entry(name).or_default() += 1;
-                (Frame::Error(text), Reply::Error(ErrorKind::UnknownCommand))
+                (
+                    RespFrame::Error(text),
+                    Reply::Error(ErrorKind::UnknownCommand),
+                )
             }
             Err(CommandError::Deferred(outcome)) => return outcome,
         };
         self.prepare(call, frame);
-        CallOutcome::Reply(reply)
+        ModuleCallOutcome::Reply(reply)
     }
 
-    fn check_admission(&mut self, id: CallId, server: ServerIdentity) -> Option<ErrorKind> {
+    fn check_admission(
+        &mut self,
+        id: ExternalRequestId,
+        server: ServerIdentity,
+    ) -> Option<ErrorKind> {
         let (call, spec) = self.context_of(id, server);
         if call.args.is_empty() {
             // A protocol error, whose reply has already been prepared.
             return Some(ErrorKind::UnknownCommand);
         }
         let failure = call.admit(spec).err()?;
-        let CallOutcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure)) else {
+        let ModuleCallOutcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure)) else {
             unreachable!("a refusal is an error");
         };
         Some(error)
@@ -89,10 +98,10 @@ impl<O: Frontend> Bridge<'_, O> {
     /// Executes an admitted request. Also returns the connection's mode if it has changed.
     fn execute(
         &mut self,
-        id: CallId,
+        id: ExternalRequestId,
         server: ServerIdentity,
         act: impl FnOnce(&mut CommandCall, &ServedCommand) -> HandlerResult,
-    ) -> (CallOutcome, Option<ConnectionMode>) {
+    ) -> (ModuleCallOutcome, Option<ConnectionMode>) {
         let is_full = self.is_full();
         let (mut call, spec) = self.context_of(id, server);
         let before = call.client.mode.clone();
@@ -106,7 +115,11 @@ impl<O: Frontend> Bridge<'_, O> {
         (self.settle(id, answer), mode)
     }
 
-    pub(super) fn execute_on_sentinel(&mut self, id: CallId, sentinel: &SentinelInfo) -> bool {
+    pub(super) fn execute_on_sentinel(
+        &mut self,
+        id: ExternalRequestId,
+        sentinel: &SentinelInfo,
+    ) -> bool {
         let server = ServerIdentity {
             behaviour: self.setting.behaviour,
             role: None,
@@ -119,18 +132,18 @@ impl<O: Frontend> Bridge<'_, O> {
     }
 }
 
-impl<O: Frontend> Module for Bridge<'_, O> {
-    fn keys(&self, call: CallId) -> &[u32] {
+impl<O: ClientFrontend> Module for RealClientBridge<'_, O> {
+    fn keys(&self, call: ExternalRequestId) -> &[u32] {
         &self.transcript.exchange(call).keys
     }
 
-    fn refuses(&mut self, call: CallId, node: &mut ModuleContext) -> Option<ErrorKind> {
+    fn refuses(&mut self, call: ExternalRequestId, node: &mut ModuleContext) -> Option<ErrorKind> {
         let conn = self.transcript.exchange(call).connection;
         self.transcript.connections[conn as usize].node = Some(node.connection().0);
         self.check_admission(call, ServerIdentity::of(node))
     }
 
-    fn call(&mut self, id: CallId, node: &mut ModuleContext) -> CallOutcome {
+    fn call(&mut self, id: ExternalRequestId, node: &mut ModuleContext) -> ModuleCallOutcome {
         if self.transcript.exchange(id).kind == CommandKind::Exec {
             self.prepared.entry(id).or_default().queued = node.queued();
         }

@@ -18,20 +18,21 @@ use rebound_sim::client::{ConnSlot, Effect, Input};
 use rebound_sim::scenario::external_clients::{Effects, ExternalClients, RealReply, RealServer};
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::trace::Sink;
-use rebound_sim::valkey::{Addr, CallId, Command, CommandKind, Request, Tag};
-use rebound_sim::world::Runner;
+use rebound_sim::valkey::{Addr, Command, CommandKind, ExternalRequestId, Request, RequestTag};
+use rebound_sim::world::ScenarioRunner;
 use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::PreparedReply;
-use self::relay::Relay;
+use self::relay::RealServerRelay;
 use crate::commands::{ClientInfo, ConnectionMode, ServerKind, lookup};
-use crate::reconstruct::Reconstruction;
-use crate::resp::{Arg, Frame};
+use crate::reconstruct::ReconstructedCommands;
+use crate::resp::{Arg, RespFrame};
 
 use crate::config::SessionConfig;
 use crate::step::ClientAction;
 use crate::transcript::{
-    ClosedBy, InputMoment, SubscriptionEvent, Transcript, WireConnection, WireExchange,
+    BridgeInputEvent, ConnectionCloseCause, RequestReplyExchange, SessionTranscript,
+    SubscriptionEvent, WireConnection,
 };
 
 /// The commands whose subcommands do not read or write an application's data.
@@ -41,9 +42,9 @@ const ADMINISTRATIVE: [&str; 11] = [
 ];
 
 /// The source of steps and the destination of bytes: live sockets or a recording.
-pub(crate) trait Frontend {
+pub(crate) trait ClientFrontend {
     /// Returns the time of the next step, if it is before `until`.
-    fn next_step(&mut self, now: Time, until: Time, status: &BridgeStatus) -> Option<Time>;
+    fn next_step(&mut self, now: Time, until: Time, status: &ClientBridgeStatus) -> Option<Time>;
 
     /// Takes the step that `next_step` announced.
     fn take_step(&mut self, now: Time) -> ClientAction;
@@ -55,11 +56,11 @@ pub(crate) trait Frontend {
     fn hang_up(&mut self, _connection: u32, _how: CloseReason) {}
 
     /// Reports that a request has received its reply.
-    fn on_reply(&mut self, _: &WireConnection, _: &WireExchange) {}
+    fn on_reply(&mut self, _: &WireConnection, _: &RequestReplyExchange) {}
 }
 
-/// The state of the simulation that a [`Frontend`] needs.
-pub(crate) struct BridgeStatus<'a> {
+/// The state of the simulation that a [`ClientFrontend`] needs.
+pub(crate) struct ClientBridgeStatus<'a> {
     /// For each host of the network, true if it accepts connections.
     pub listening: &'a [bool],
     /// True if a request sent before the end of the load still awaits its reply.
@@ -69,35 +70,35 @@ pub(crate) struct BridgeStatus<'a> {
 }
 
 /// The real clients of a run, as the model sees them.
-pub(crate) struct Bridge<'a, O> {
+pub(crate) struct RealClientBridge<'a, O> {
     setting: &'a SessionConfig,
-    reconstruction: &'a Reconstruction,
+    reconstruction: &'a ReconstructedCommands,
     pub frontend: O,
-    pub transcript: Transcript,
+    pub transcript: SessionTranscript,
     /// Replies that are crossing the simulated network.
-    prepared: BTreeMap<CallId, PreparedReply>,
+    prepared: BTreeMap<ExternalRequestId, PreparedReply>,
     /// The connections to real servers.
-    relays: BTreeMap<u32, Relay>,
+    relays: BTreeMap<u32, RealServerRelay>,
     /// True if the servers are real binaries.
     is_real: bool,
     /// The approximate memory of connections, requests and prepared replies, in bytes.
     size: usize,
-    /// The number of requests that make the session [busy](BridgeStatus::is_busy).
+    /// The number of requests that make the session [busy](ClientBridgeStatus::is_busy).
     awaited: usize,
     digest: Xxh3,
 }
 
-impl<'a, O: Frontend> Bridge<'a, O> {
+impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     pub(crate) fn new(
         setting: &'a SessionConfig,
-        reconstruction: &'a Reconstruction,
+        reconstruction: &'a ReconstructedCommands,
         frontend: O,
     ) -> Self {
-        Bridge {
+        RealClientBridge {
             setting,
             reconstruction,
             frontend,
-            transcript: Transcript::default(),
+            transcript: SessionTranscript::default(),
             prepared: BTreeMap::new(),
             relays: BTreeMap::new(),
             is_real: setting.behaviour.binaries().is_some(),
@@ -109,8 +110,10 @@ impl<'a, O: Frontend> Bridge<'a, O> {
 
     /// Runs the first pass, in which nothing is known about the clients' commands.
     pub(crate) fn run(setting: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
-        let mut bridge = Bridge::new(setting, const { &Reconstruction::NONE }, frontend);
-        let mut runner = Runner::new(RecordedSession::empty_plan(setting), setting.behaviour);
+        let mut bridge =
+            RealClientBridge::new(setting, const { &ReconstructedCommands::NONE }, frontend);
+        let mut runner =
+            ScenarioRunner::new(RecordedSession::empty_plan(setting), setting.behaviour);
         runner.run_with_external(setting.seed, &mut bridge, sink);
         bridge
     }
@@ -127,7 +130,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
     /// Starts a new moment, and emits the client events reconstructed for it.
     fn advance(&mut self, at: Time, effects: &mut Effects) {
         let number = self.transcript.latest.number + 1;
-        self.transcript.latest = InputMoment { number, at };
+        self.transcript.latest = BridgeInputEvent { number, at };
         let events = self.reconstruction.events(number);
         effects.extend(events.map(|(client, note)| (client, Effect::Note(note))));
     }
@@ -153,9 +156,15 @@ impl<'a, O: Frontend> Bridge<'a, O> {
     }
 
     /// Records and forwards a client's request. Returns `None` if the connection is closing.
-    fn request(&mut self, conn: u32, args: Vec<Arg>, effects: &mut Effects) -> Option<CallId> {
-        self.size += 2 * size_of::<WireExchange>() + args.iter().map(Arg::size).sum::<usize>();
-        let Transcript {
+    fn request(
+        &mut self,
+        conn: u32,
+        args: Vec<Arg>,
+        effects: &mut Effects,
+    ) -> Option<ExternalRequestId> {
+        self.size +=
+            2 * size_of::<RequestReplyExchange>() + args.iter().map(Arg::size).sum::<usize>();
+        let SessionTranscript {
             connections,
             exchanges,
             store,
@@ -171,7 +180,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
         let routed = spec.filter(|_| self.setting.plan.cluster.is_some());
         let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&args));
         let keys = keys.filter_map(|key| store.key(0, key)).collect();
-        let call = CallId(exchanges.len() as u32);
+        let call = ExternalRequestId(exchanges.len() as u32);
         connection.is_quitting = args.is_empty() || kind == CommandKind::Quit;
         connection.unanswered.push_back(call);
         // A real server knows many commands that the model's table lacks. Nearly all use data.
@@ -180,7 +189,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
             && connection.server_kind == ServerKind::Node
             && args.len() > 1
             && !ADMINISTRATIVE.iter().any(|name| args[0].is(name));
-        exchanges.push(WireExchange {
+        exchanges.push(RequestReplyExchange {
             is_other_data,
             connection: conn,
             args,
@@ -200,13 +209,13 @@ impl<'a, O: Frontend> Bridge<'a, O> {
         Some(call)
     }
 
-    fn is_awaited(&self, call: CallId) -> bool {
+    fn is_awaited(&self, call: ExternalRequestId) -> bool {
         let exchange = self.transcript.exchange(call);
         exchange.sent.at < self.setting.plan.limits.load_until && !exchange.kind.is_blocking_pop()
     }
 
     /// Sends a request over the simulated network.
-    fn forward(&self, call: CallId, effects: &mut Effects) {
+    fn forward(&self, call: ExternalRequestId, effects: &mut Effects) {
         let exchange = self.transcript.exchange(call);
         let request = Request {
             tag: self.reconstruction.tag(call),
@@ -219,7 +228,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
         ));
     }
 
-    fn close(&mut self, conn: u32, by: ClosedBy, effects: &mut Effects) {
+    fn close(&mut self, conn: u32, by: ConnectionCloseCause, effects: &mut Effects) {
         let transcript = &mut self.transcript;
         let connection = &mut transcript.connections[conn as usize];
         if connection.closed.is_some() {
@@ -235,8 +244,8 @@ impl<'a, O: Frontend> Bridge<'a, O> {
             self.take_prepared(call);
         }
         let gone = match by {
-            ClosedBy::Server => SubscriptionEvent::Lost,
-            ClosedBy::Client | ClosedBy::End => SubscriptionEvent::Left,
+            ConnectionCloseCause::Server => SubscriptionEvent::Lost,
+            ConnectionCloseCause::Client | ConnectionCloseCause::End => SubscriptionEvent::Left,
         };
         let before = self.transcript.connection(conn).mode.clone();
         self.record_channel_changes(conn, (&before, &ConnectionMode::default()), gone);
@@ -244,7 +253,7 @@ impl<'a, O: Frontend> Bridge<'a, O> {
 
     fn hang_up(&mut self, conn: u32, how: CloseReason, effects: &mut Effects) {
         self.frontend.hang_up(conn, how);
-        self.close(conn, ClosedBy::Server, effects);
+        self.close(conn, ConnectionCloseCause::Server, effects);
     }
 
     /// Records an event for each channel that `one` subscribes to and `other` does not.
@@ -270,10 +279,10 @@ impl<'a, O: Frontend> Bridge<'a, O> {
     }
 }
 
-impl<O: Frontend> ExternalClients for Bridge<'_, O> {
+impl<O: ClientFrontend> ExternalClients for RealClientBridge<'_, O> {
     fn next_step(&mut self, now: Time, until: Time, listening: &[bool]) -> Option<Time> {
         self.transcript.latest.at = now;
-        let status = BridgeStatus {
+        let status = ClientBridgeStatus {
             listening,
             is_busy: self.awaited > 0,
             is_full: self.is_full(),
@@ -291,14 +300,19 @@ impl<O: Frontend> ExternalClients for Bridge<'_, O> {
             } => drop(self.request(conn, args, effects)),
             ClientAction::Garble { on: conn, error } => {
                 if let Some(call) = self.request(conn, Vec::new(), effects) {
-                    self.prepare(call, Frame::Error(format!("ERR Protocol error: {error}")));
+                    self.prepare(
+                        call,
+                        RespFrame::Error(format!("ERR Protocol error: {error}")),
+                    );
                 }
             }
-            ClientAction::Close { on: conn } => self.close(conn, ClosedBy::Client, effects),
+            ClientAction::Close { on: conn } => {
+                self.close(conn, ConnectionCloseCause::Client, effects)
+            }
             ClientAction::End(end) => {
                 self.transcript.end = Some(end);
                 for conn in 0..self.transcript.connections.len() as u32 {
-                    self.close(conn, ClosedBy::End, effects);
+                    self.close(conn, ConnectionCloseCause::End, effects);
                 }
                 if let Some(first) = &self.reconstruction.digest {
                     assert_eq!(*first, self.digest(), "the second pass changes no reply");
@@ -320,7 +334,9 @@ impl<O: Frontend> ExternalClients for Bridge<'_, O> {
                 self.hang_up(conn, CloseReason::Reset, effects)
             }
             Input::Closed(ConnSlot(conn), how) => self.hang_up(conn, how, effects),
-            Input::Reply(ConnSlot(conn), Tag::PUSHED, reply) => self.deliver_push(conn, reply),
+            Input::Reply(ConnSlot(conn), RequestTag::PUSHED, reply) => {
+                self.deliver_push(conn, reply)
+            }
             Input::Reply(ConnSlot(conn), _, reply) => self.deliver_reply(conn, reply, effects),
             Input::Start | Input::Wake | Input::Drain => {
                 unreachable!("only for the model's clients")
@@ -328,7 +344,7 @@ impl<O: Frontend> ExternalClients for Bridge<'_, O> {
         }
     }
 
-    fn call_sentinel(&mut self, call: CallId, sentinel: &SentinelInfo<'_>) -> bool {
+    fn call_sentinel(&mut self, call: ExternalRequestId, sentinel: &SentinelInfo<'_>) -> bool {
         self.execute_on_sentinel(call, sentinel)
     }
 

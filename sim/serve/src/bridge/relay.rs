@@ -8,19 +8,19 @@ use std::collections::VecDeque;
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::external_clients::{RealReply, RealServer};
-use rebound_sim::valkey::{CallId, Command, Reply, Request};
+use rebound_sim::valkey::{Command, ExternalRequestId, Reply, Request};
 
-use super::{Bridge, Frontend};
+use super::{ClientFrontend, RealClientBridge};
 use crate::commands::ServerKind;
 use crate::config::HOST;
 use crate::resp::tokens::{AddressRewrite, RespToken, join, split_reply};
-use crate::resp::{Arg, Frame, Protocol};
+use crate::resp::{Arg, Protocol, RespFrame};
 
 /// The state of one connection to a real server.
 #[derive(Debug, Default)]
-pub(super) struct Relay {
+pub(super) struct RealServerRelay {
     /// The requests that have reached the server and await a reply.
-    pending: VecDeque<(Request, CallId)>,
+    pending: VecDeque<(Request, ExternalRequestId)>,
     /// The start of an incomplete reply.
     partial: Vec<u8>,
     /// True if the connection has ever subscribed, so that arrays may be messages.
@@ -33,18 +33,18 @@ fn summary(tokens: &[RespToken]) -> String {
     let first = &tokens[0];
     let text = Arg::new(&first.text);
     match first.kind {
-        b'-' | b'!' => Frame::Error(String::from_utf8_lossy(&text).into_owned()).summary(),
+        b'-' | b'!' => RespFrame::Error(String::from_utf8_lossy(&text).into_owned()).summary(),
         _ if first.kind == b'_' || (b"$*".contains(&first.kind) && first.text == b"-1") => {
-            Frame::Null.summary()
+            RespFrame::Null.summary()
         }
         b'*' | b'~' | b'>' => format!("an array of {text}"),
         b'%' | b'|' => format!("a map of {text}"),
-        b'$' | b'=' => Frame::Bulk(text).summary(),
+        b'$' | b'=' => RespFrame::Bulk(text).summary(),
         kind => format!("{}{text}", char::from(kind)),
     }
 }
 
-impl<O: Frontend> Bridge<'_, O> {
+impl<O: ClientFrontend> RealClientBridge<'_, O> {
     /// Returns the bytes of a request that has reached a real server.
     pub(super) fn relay_request(&mut self, request: Request) -> Vec<u8> {
         let Command::Module(_, call) = request.command else {
@@ -58,7 +58,7 @@ impl<O: Frontend> Bridge<'_, O> {
             return b"*not-resp\r\n".to_vec();
         }
         let mut bytes = Vec::new();
-        Frame::array(exchange.args.iter().cloned().map(Frame::Bulk))
+        RespFrame::array(exchange.args.iter().cloned().map(RespFrame::Bulk))
             .encode(Protocol::Resp2, &mut bytes);
         bytes
     }

@@ -8,11 +8,11 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::external_clients::{
     ClientExit, ExternalClient, ExternalClients, RecordedClients,
 };
-use rebound_sim::valkey::{CallId, WriteId};
+use rebound_sim::valkey::{ExternalRequestId, WriteId};
 
-use super::{Bridge, BridgeStatus, Frontend};
+use super::{ClientBridgeStatus, ClientFrontend, RealClientBridge};
 use crate::config::SessionConfig;
-use crate::reconstruct::Reconstruction;
+use crate::reconstruct::ReconstructedCommands;
 use crate::step::{ClientAction, SessionStep};
 
 /// The frontend that replays recorded steps.
@@ -31,8 +31,8 @@ impl ReplayFrontend<'_> {
     }
 }
 
-impl Frontend for ReplayFrontend<'_> {
-    fn next_step(&mut self, _: Time, until: Time, _: &BridgeStatus) -> Option<Time> {
+impl ClientFrontend for ReplayFrontend<'_> {
+    fn next_step(&mut self, _: Time, until: Time, _: &ClientBridgeStatus) -> Option<Time> {
         Some(Time(self.steps.first()?.at_ns)).filter(|at| *at < until)
     }
 
@@ -54,7 +54,7 @@ pub(crate) struct RecordedSession {
     pub file: String,
     pub setting: SessionConfig,
     pub steps: Vec<SessionStep>,
-    pub reconstruction: Reconstruction,
+    pub reconstruction: ReconstructedCommands,
     /// A summary of each request and of its reply.
     pub summaries: Vec<(String, String)>,
     pub channels: BTreeMap<u32, String>,
@@ -68,7 +68,7 @@ impl RecordedSession {
             file: String::new(),
             setting: setting.clone(),
             steps: Vec::new(),
-            reconstruction: Reconstruction::NONE,
+            reconstruction: ReconstructedCommands::NONE,
             summaries: Vec::new(),
             channels: BTreeMap::new(),
             cut_short: None,
@@ -83,7 +83,7 @@ impl RecordedSession {
 
 impl RecordedClients for RecordedSession {
     fn guests(&self) -> Box<dyn ExternalClients + '_> {
-        Box::new(Bridge::new(
+        Box::new(RealClientBridge::new(
             &self.setting,
             &self.reconstruction,
             ReplayFrontend::of(&self.steps),
@@ -94,11 +94,11 @@ impl RecordedClients for RecordedSession {
         &self.file
     }
 
-    fn request(&self, call: CallId) -> Option<&str> {
+    fn request(&self, call: ExternalRequestId) -> Option<&str> {
         Some(&self.summaries.get(call.0 as usize)?.0)
     }
 
-    fn reply(&self, call: CallId) -> Option<&str> {
+    fn reply(&self, call: ExternalRequestId) -> Option<&str> {
         Some(&*self.summaries.get(call.0 as usize)?.1)
             .filter(|reply_summary| !reply_summary.is_empty())
     }

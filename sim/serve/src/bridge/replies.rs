@@ -2,18 +2,18 @@
 
 use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;
-use rebound_sim::valkey::{CallId, Reply};
+use rebound_sim::valkey::{ExternalRequestId, Reply};
 
-use super::{Bridge, Frontend};
+use super::{ClientFrontend, RealClientBridge};
 use crate::commands::event;
-use crate::resp::Frame;
-use crate::transcript::{ClosedBy, SubscriptionEvent};
+use crate::resp::RespFrame;
+use crate::transcript::{ConnectionCloseCause, SubscriptionEvent};
 
 /// A reply of more bytes closes its connection, like `client-output-buffer-limit`.
 const MAX_REPLY_BYTES: usize = 64 << 20;
 
-impl<O: Frontend> Bridge<'_, O> {
-    fn send(&mut self, conn: u32, frame: &Frame) {
+impl<O: ClientFrontend> RealClientBridge<'_, O> {
+    fn send(&mut self, conn: u32, frame: &RespFrame) {
         let mut bytes = Vec::new();
         frame.encode(self.transcript.connection(conn).mode.protocol, &mut bytes);
         self.send_bytes(conn, &bytes);
@@ -33,7 +33,7 @@ impl<O: Frontend> Bridge<'_, O> {
             return;
         }
         if let Reply::Error(error) = reply {
-            return self.send(conn, &Frame::Error(error.text()[1..].to_owned()));
+            return self.send(conn, &RespFrame::Error(error.text()[1..].to_owned()));
         }
         let transcript = &mut self.transcript;
         let mode = &transcript.connections[conn as usize].mode;
@@ -81,15 +81,15 @@ impl<O: Frontend> Bridge<'_, O> {
         self.frontend.on_reply(connection, exchange);
         if connection.is_quitting && connection.unanswered.is_empty() {
             self.frontend.hang_up(conn, CloseReason::Fin);
-            self.close(conn, ClosedBy::Client, effects);
+            self.close(conn, ConnectionCloseCause::Client, effects);
         }
     }
 
     /// Builds the frame of a reply, and applies the change of mode that takes effect with it.
-    fn frame(&mut self, conn: u32, call: CallId, reply: Reply) -> Frame {
+    fn frame(&mut self, conn: u32, call: ExternalRequestId, reply: Reply) -> RespFrame {
         if reply == Reply::Queued {
             // `EXEC` may have prepared its result already.
-            return Frame::Status("QUEUED");
+            return RespFrame::Status("QUEUED");
         }
         let prepared = self.take_prepared(call);
         if let Some(mode) = prepared.mode {
@@ -104,10 +104,10 @@ impl<O: Frontend> Bridge<'_, O> {
             (Some(frame), _) => frame,
             (None, Reply::Array(_)) => {
                 let result = |call| self.frame(conn, call, Reply::Module(call));
-                Frame::array(prepared.queued.into_iter().map(result))
+                RespFrame::array(prepared.queued.into_iter().map(result))
             }
-            (None, Reply::Nil) => Frame::NullArray,
-            (None, Reply::Int(number)) => Frame::number(number),
+            (None, Reply::Nil) => RespFrame::NullArray,
+            (None, Reply::Int(number)) => RespFrame::number(number),
             (None, Reply::Error(error)) => {
                 // The model's errors for subscribers do not name the command.
                 let name = self
@@ -115,14 +115,14 @@ impl<O: Frontend> Bridge<'_, O> {
                     .exchange(call)
                     .spec
                     .map_or("", |spec| spec.name);
-                Frame::Error(error.text()[1..].replace("this command", &format!("'{name}'")))
+                RespFrame::Error(error.text()[1..].replace("this command", &format!("'{name}'")))
             }
             (None, Reply::Redirect(redirect)) => {
                 let epoch = redirect
                     .epoch
                     .map_or(String::new(), |epoch| format!(" {epoch}"));
                 let to = self.setting.socket(redirect.to);
-                Frame::Error(format!("{} {to}{epoch}", redirect.kind))
+                RespFrame::Error(format!("{} {to}{epoch}", redirect.kind))
             }
             (None, other) => unreachable!("no real client's request is answered by {other:?}"),
         }

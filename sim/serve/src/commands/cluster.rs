@@ -10,7 +10,7 @@ use rebound_sim::valkey::{
 
 use super::{CommandCall, HandlerResult, Node, native};
 use crate::config::HOST;
-use crate::resp::Frame;
+use crate::resp::RespFrame;
 
 fn survey(node: &Node) -> Result<ClusterInfo, ErrorKind> {
     node.cluster().ok_or(ErrorKind::ClusterDisabled)
@@ -30,12 +30,12 @@ pub(super) fn asking(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 pub(super) fn myid(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     survey(node)?;
-    Ok(Frame::text(cluster_id(node.connection().0)))
+    Ok(RespFrame::text(cluster_id(node.connection().0)))
 }
 
 pub(super) fn keyslot(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     survey(node)?;
-    Ok(Frame::number(HashSlot::of(&call.args[2]).0))
+    Ok(RespFrame::number(HashSlot::of(&call.args[2]).0))
 }
 
 pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -47,22 +47,26 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let described = |endpoint: &Addr, is_replica: bool| {
         let there = members.iter().filter(|member| member.endpoint == *endpoint);
         let member = there.min_by_key(|member| member.replica_of.is_some() != is_replica)?;
-        let port = Frame::number(call.setting.port(*endpoint));
+        let port = RespFrame::number(call.setting.port(*endpoint));
         let mut fields = vec![
-            Frame::text(HOST),
+            RespFrame::text(HOST),
             port,
-            Frame::text(cluster_id(member.node)),
+            RespFrame::text(cluster_id(member.node)),
         ];
         if call.server.behaviour.redis.cluster_hostnames {
-            fields.push(Frame::Map(Vec::new()));
+            fields.push(RespFrame::Map(Vec::new()));
         }
-        Some(Frame::Array(fields))
+        Some(RespFrame::Array(fields))
     };
-    Ok(Frame::array(node.topology(topology).iter().map(|range| {
-        let ends = [range.first.0, range.last.0].map(Frame::number).into_iter();
-        let replicas = range.replicas.iter().filter_map(|at| described(at, true));
-        Frame::array(ends.chain(described(&range.primary, false)).chain(replicas))
-    })))
+    Ok(RespFrame::array(node.topology(topology).iter().map(
+        |range| {
+            let ends = [range.first.0, range.last.0]
+                .map(RespFrame::number)
+                .into_iter();
+            let replicas = range.replicas.iter().filter_map(|at| described(at, true));
+            RespFrame::array(ends.chain(described(&range.primary, false)).chain(replicas))
+        },
+    )))
 }
 
 pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -76,30 +80,33 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             (false, Some(_), 0) => "loading",
             (false, ..) => "online",
         };
-        Frame::Map(vec![
-            ("id", Frame::text(cluster_id(member.node))),
-            ("port", Frame::number(call.setting.port(member.endpoint))),
-            ("ip", Frame::text(HOST)),
-            ("endpoint", Frame::text(HOST)),
+        RespFrame::Map(vec![
+            ("id", RespFrame::text(cluster_id(member.node))),
+            (
+                "port",
+                RespFrame::number(call.setting.port(member.endpoint)),
+            ),
+            ("ip", RespFrame::text(HOST)),
+            ("endpoint", RespFrame::text(HOST)),
             (
                 "role",
-                Frame::text(member.replica_of.map_or("master", |_| "replica")),
+                RespFrame::text(member.replica_of.map_or("master", |_| "replica")),
             ),
-            ("replication-offset", Frame::number(member.offset)),
-            ("health", Frame::text(health)),
+            ("replication-offset", RespFrame::number(member.offset)),
+            ("health", RespFrame::text(health)),
         ])
     };
-    Ok(Frame::array(shards.iter().map(|(shard, members)| {
+    Ok(RespFrame::array(shards.iter().map(|(shard, members)| {
         let slots = members.iter().flat_map(|member| &member.slots);
         let ends = slots.flat_map(|slots| [slots.first.0, slots.last.0]);
         let mut fields = vec![
-            ("slots", Frame::array(ends.map(Frame::number))),
-            ("nodes", Frame::array(members.iter().map(described))),
+            ("slots", RespFrame::array(ends.map(RespFrame::number))),
+            ("nodes", RespFrame::array(members.iter().map(described))),
         ];
         if call.server.behaviour.base >= BaseVersion::V9_1 {
-            fields.push(("id", Frame::text(cluster_id(*shard))));
+            fields.push(("id", RespFrame::text(cluster_id(*shard))));
         }
-        Frame::Map(fields)
+        RespFrame::Map(fields)
     })))
 }
 
@@ -139,7 +146,7 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         }
         text.push('\n');
     }
-    Ok(Frame::Verbatim(text))
+    Ok(RespFrame::Verbatim(text))
 }
 
 pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -168,5 +175,5 @@ pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let is_ok = survey.health == ClusterHealth::Ok;
     let mut text = format!("cluster_state:{}\r\n", if is_ok { "ok" } else { "fail" });
     text.extend(figures.map(|(name, figure)| format!("cluster_{name}:{figure}\r\n")));
-    Ok(Frame::Verbatim(text))
+    Ok(RespFrame::Verbatim(text))
 }

@@ -6,7 +6,7 @@ use super::lookup::wrong_arity;
 use super::store::DATABASES;
 use super::{CommandCall, CommandError, ConnectionMode, HandlerResult, Node, integer, native};
 use crate::config::HOST;
-use crate::resp::{Arg, Frame, Protocol};
+use crate::resp::{Arg, Protocol, RespFrame};
 
 /// The server's state for a real client's connection, beyond what the model keeps.
 #[derive(Debug)]
@@ -66,7 +66,7 @@ impl CommandCall<'_> {
             return Err(CommandError::Usage(text.to_owned()));
         }
         self.client.authenticated = true;
-        Ok(Frame::OK)
+        Ok(RespFrame::OK)
     }
 }
 
@@ -134,19 +134,19 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
     let mut fields = vec![
         (
             "server",
-            Frame::text(if is_valkey { "valkey" } else { "redis" }),
+            RespFrame::text(if is_valkey { "valkey" } else { "redis" }),
         ),
-        ("version", Frame::text(call.version())),
-        ("proto", Frame::Integer(protocol as i64)),
+        ("version", RespFrame::text(call.version())),
+        ("proto", RespFrame::Integer(protocol as i64)),
         ("id", id(call)?),
-        ("mode", Frame::text(call.server_mode())),
+        ("mode", RespFrame::text(call.server_mode())),
     ];
     fields.extend(call.server.role.map(|role| match role {
-        Role::Primary => ("role", Frame::text("master")),
-        Role::Replica => ("role", Frame::text("replica")),
+        Role::Primary => ("role", RespFrame::text("master")),
+        Role::Replica => ("role", RespFrame::text("replica")),
     }));
-    fields.push(("modules", Frame::array([])));
-    Ok(Frame::Map(fields))
+    fields.push(("modules", RespFrame::array([])));
+    Ok(RespFrame::Map(fields))
 }
 
 pub(super) fn auth(call: &mut CommandCall) -> HandlerResult {
@@ -162,19 +162,19 @@ pub(super) fn ping(call: &mut CommandCall) -> HandlerResult {
     if call.args.len() > 2 {
         return Err(CommandError::Usage(wrong_arity("ping")));
     }
-    let echo = call.args.get(1).cloned().map(Frame::Bulk);
+    let echo = call.args.get(1).cloned().map(RespFrame::Bulk);
     let mode = &call.client.mode;
     Ok(
         if mode.is_subscriber() && mode.protocol == Protocol::Resp2 {
-            Frame::array([Frame::text("pong"), echo.unwrap_or(Frame::text(""))])
+            RespFrame::array([RespFrame::text("pong"), echo.unwrap_or(RespFrame::text(""))])
         } else {
-            echo.unwrap_or(Frame::Status("PONG"))
+            echo.unwrap_or(RespFrame::Status("PONG"))
         },
     )
 }
 
 pub(super) fn echo(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
-    Ok(Frame::Bulk(call.args[1].clone()))
+    Ok(RespFrame::Bulk(call.args[1].clone()))
 }
 
 pub(super) fn select(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
@@ -189,12 +189,12 @@ pub(super) fn select(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
         return Err(CommandError::err("DB index is out of range"));
     }
     call.client.database = database as u8;
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 /// The bridge closes the connection after delivering the reply.
 pub(super) fn quit(_: &mut CommandCall, _: &mut Node) -> HandlerResult {
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 pub(super) fn reset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -203,17 +203,17 @@ pub(super) fn reset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     call.client.database = 0;
     call.client.authenticated = false;
     call.client.mode = ConnectionMode::default();
-    Ok(Frame::Status("RESET"))
+    Ok(RespFrame::Status("RESET"))
 }
 
 pub(super) fn id(call: &mut CommandCall) -> HandlerResult {
-    Ok(Frame::number(call.client.id))
+    Ok(RespFrame::number(call.client.id))
 }
 
 pub(super) fn setname(call: &mut CommandCall) -> HandlerResult {
     call.client
         .rename(attribute("Client names", &call.args[2])?);
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 pub(super) fn getname(call: &mut CommandCall) -> HandlerResult {
@@ -228,7 +228,7 @@ pub(super) fn setinfo(call: &mut CommandCall) -> HandlerResult {
         _ => return Err(CommandError::err(format!("Unrecognized option '{what}'"))),
     };
     *field = attribute(&what, &call.args[3])?;
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 /// `CLIENT INFO`, with only the fields that identify the client.
@@ -236,7 +236,7 @@ pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
     let client = &*call.client;
     let [name, library, version] = [&client.name, &client.library, &client.version]
         .map(|arg| arg.as_ref().map(Arg::quoted).unwrap_or_default());
-    Ok(Frame::Verbatim(format!(
+    Ok(RespFrame::Verbatim(format!(
         "id={} addr={HOST}:{} laddr={} name={name} db={} user=default resp={} lib-name={library} \
          lib-ver={version}\n",
         client.id,

@@ -5,7 +5,7 @@ use rebound_sim::valkey::{AddressBook, BaseVersion, LinkState, NodeId, ReplId, R
 
 use super::{CommandCall, HandlerResult, Node, long_id};
 use crate::config::HOST;
-use crate::resp::{Arg, Frame};
+use crate::resp::{Arg, RespFrame};
 
 /// A section's title and its lines.
 pub(super) type InfoSection = (&'static str, Vec<String>);
@@ -62,7 +62,7 @@ impl CommandCall<'_> {
     }
 
     /// Formats the sections that the arguments of `INFO` select.
-    pub(super) fn sections(&self, sections: &[InfoSection]) -> Frame {
+    pub(super) fn sections(&self, sections: &[InfoSection]) -> RespFrame {
         let asked = &self.args[1..];
         let wanted = sections.iter().filter(|(title, _)| {
             let names = [title, "all", "default", "everything"];
@@ -70,7 +70,7 @@ impl CommandCall<'_> {
             asked.is_empty() || asked.iter().any(means)
         });
         let texts = wanted.map(|(title, lines)| format!("# {title}\r\n{}\r\n", lines.join("\r\n")));
-        Frame::Verbatim(texts.collect::<Vec<_>>().join("\r\n"))
+        RespFrame::Verbatim(texts.collect::<Vec<_>>().join("\r\n"))
     }
 }
 
@@ -155,32 +155,39 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
 }
 
 pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (survey, offset) = (node.replication(), Frame::number(node.server().offset()));
+    let (survey, offset) = (
+        node.replication(),
+        RespFrame::number(node.server().offset()),
+    );
     let Some(primary) = node.server().primary() else {
         let online = survey.replicas.iter().filter(|replica| replica.online);
         let replicas = online.map(|replica| {
-            let port = Frame::text(call.setting.port(replica.address));
-            Frame::array([Frame::text(HOST), port, Frame::text(replica.offset)])
+            let port = RespFrame::text(call.setting.port(replica.address));
+            RespFrame::array([RespFrame::text(HOST), port, RespFrame::text(replica.offset)])
         });
-        return Ok(Frame::array([
-            Frame::text("master"),
+        return Ok(RespFrame::array([
+            RespFrame::text("master"),
             offset,
-            Frame::array(replicas),
+            RespFrame::array(replicas),
         ]));
     };
     let is_up = survey.belief.link == LinkState::Up;
-    Ok(Frame::array([
-        Frame::text("slave"),
-        Frame::text(HOST),
-        Frame::number(call.setting.port(primary)),
-        Frame::text(survey.link),
-        if is_up { offset } else { Frame::Integer(-1) },
+    Ok(RespFrame::array([
+        RespFrame::text("slave"),
+        RespFrame::text(HOST),
+        RespFrame::number(call.setting.port(primary)),
+        RespFrame::text(survey.link),
+        if is_up {
+            offset
+        } else {
+            RespFrame::Integer(-1)
+        },
     ]))
 }
 
 pub(super) fn time(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let ms = call.unix_ms(node);
-    Ok(Frame::array(
-        [ms / 1_000, ms % 1_000 * 1_000].map(Frame::text),
+    Ok(RespFrame::array(
+        [ms / 1_000, ms % 1_000 * 1_000].map(RespFrame::text),
     ))
 }

@@ -5,7 +5,7 @@ use rebound_sim::valkey::{BaseVersion, Flags};
 use super::lookup::lookup;
 use super::table::{KeySpec, ServedCommand};
 use super::{CommandCall, CommandError, HandlerResult};
-use crate::resp::Frame;
+use crate::resp::RespFrame;
 
 /// Returns the names of all commands, without subcommands.
 fn names(call: &CommandCall) -> Vec<&'static str> {
@@ -30,17 +30,17 @@ fn asked(call: &CommandCall) -> Vec<Option<&'static str>> {
 }
 
 pub(super) fn count(call: &mut CommandCall) -> HandlerResult {
-    Ok(Frame::number(names(call).len()))
+    Ok(RespFrame::number(names(call).len()))
 }
 
 /// `COMMAND` and `COMMAND INFO`
 pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
-    let described = |name: Option<_>| name.map_or(Frame::Null, |name| describe(call, name));
-    Ok(Frame::array(asked(call).into_iter().map(described)))
+    let described = |name: Option<_>| name.map_or(RespFrame::Null, |name| describe(call, name));
+    Ok(RespFrame::array(asked(call).into_iter().map(described)))
 }
 
 /// `addReplyCommandInfo`, with the flags that the gates use, and without categories and tips.
-fn describe(call: &CommandCall, name: &'static str) -> Frame {
+fn describe(call: &CommandCall, name: &'static str) -> RespFrame {
     let spec = call.commands().find(|spec| spec.name == name);
     let (arity, flags, keys) = spec.map_or((-2, Flags::NONE, KeySpec::None), |spec| {
         (spec.arity, spec.kind.flags(), spec.keys)
@@ -57,30 +57,32 @@ fn describe(call: &CommandCall, name: &'static str) -> Frame {
         ("movablekeys", keys == KeySpec::Counted),
     ];
     let set = named.into_iter().filter(|(_, set)| *set);
-    let set = Frame::Set(set.map(|(flag, _)| Frame::Status(flag)).collect());
-    let mut fields = vec![Frame::text(name), Frame::Integer(arity), set];
-    fields.extend(keys.range().map(Frame::Integer));
-    fields.push(Frame::Set(Vec::new()));
+    let set = RespFrame::Set(set.map(|(flag, _)| RespFrame::Status(flag)).collect());
+    let mut fields = vec![RespFrame::text(name), RespFrame::Integer(arity), set];
+    fields.extend(keys.range().map(RespFrame::Integer));
+    fields.push(RespFrame::Set(Vec::new()));
     if call.server.behaviour.base >= BaseVersion::V7_2_7 {
         let is_own =
             |spec: &&ServedCommand| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
         let subcommands = call.commands().filter(is_own);
         fields.extend([
-            Frame::Set(Vec::new()),
-            Frame::Set(key_spec(keys, flags).into_iter().collect()),
-            Frame::array(subcommands.map(|spec| describe(call, spec.name))),
+            RespFrame::Set(Vec::new()),
+            RespFrame::Set(key_spec(keys, flags).into_iter().collect()),
+            RespFrame::array(subcommands.map(|spec| describe(call, spec.name))),
         ]);
     }
-    Frame::Array(fields)
+    RespFrame::Array(fields)
 }
 
 /// `addReplyCommandKeySpecs`
-fn key_spec(keys: KeySpec, flags: Flags) -> Option<Frame> {
+fn key_spec(keys: KeySpec, flags: Flags) -> Option<RespFrame> {
     let part = |kind: &str, fields: &[(&'static str, i64)]| {
-        let fields = fields.iter().map(|(name, n)| (*name, Frame::Integer(*n)));
-        Frame::Map(vec![
-            ("type", Frame::text(kind)),
-            ("spec", Frame::Map(fields.collect())),
+        let fields = fields
+            .iter()
+            .map(|(name, n)| (*name, RespFrame::Integer(*n)));
+        RespFrame::Map(vec![
+            ("type", RespFrame::text(kind)),
+            ("spec", RespFrame::Map(fields.collect())),
         ])
     };
     let (index, find) = match keys {
@@ -105,8 +107,8 @@ fn key_spec(keys: KeySpec, flags: Flags) -> Option<Frame> {
         }
     };
     let access = if flags.any(Flags::READ) { "RO" } else { "RW" };
-    Some(Frame::Map(vec![
-        ("flags", Frame::Set(vec![Frame::Status(access)])),
+    Some(RespFrame::Map(vec![
+        ("flags", RespFrame::Set(vec![RespFrame::Status(access)])),
         ("begin_search", part("index", &[("index", index)])),
         ("find_keys", find),
     ]))
@@ -115,16 +117,16 @@ fn key_spec(keys: KeySpec, flags: Flags) -> Option<Frame> {
 /// `COMMAND DOCS`, with the fields that `valkey-cli` needs to list and complete a command.
 pub(super) fn docs(call: &mut CommandCall) -> HandlerResult {
     let documented = asked(call).into_iter().flatten().map(|name| {
-        let summary = Frame::text(format!("See https://valkey.io/commands/{name}"));
+        let summary = RespFrame::text(format!("See https://valkey.io/commands/{name}"));
         (
             name,
-            Frame::Map(vec![
+            RespFrame::Map(vec![
                 ("summary", summary),
-                ("group", Frame::text("generic")),
+                ("group", RespFrame::text("generic")),
             ]),
         )
     });
-    Ok(Frame::Map(documented.collect()))
+    Ok(RespFrame::Map(documented.collect()))
 }
 
 pub(super) fn getkeys(call: &mut CommandCall) -> HandlerResult {
@@ -137,6 +139,8 @@ pub(super) fn getkeys(call: &mut CommandCall) -> HandlerResult {
         Some(spec) if !spec.accepts_arity(args) => Err(CommandError::err(
             "Invalid number of arguments specified for command",
         )),
-        Some(spec) => Ok(Frame::array(spec.keys.of(args).cloned().map(Frame::Bulk))),
+        Some(spec) => Ok(RespFrame::array(
+            spec.keys.of(args).cloned().map(RespFrame::Bulk),
+        )),
     }
 }

@@ -4,7 +4,7 @@ use rebound_sim::valkey::ErrorKind;
 
 use super::store::{DATABASES, KeyEntry, ValueObject};
 use super::{CommandCall, CommandError, HandlerResult, Node, glob, integer};
-use crate::resp::{Arg, Frame};
+use crate::resp::{Arg, RespFrame};
 
 /// The unit and origin of an expiry time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -45,12 +45,12 @@ pub(super) fn del(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     for key in &call.args[1..] {
         removed += i64::from(call.remove(node, key)?);
     }
-    Ok(Frame::Integer(removed))
+    Ok(RespFrame::Integer(removed))
 }
 
 pub(super) fn exists(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let there = call.args[1..].iter().filter_map(|key| call.get(node, key));
-    Ok(Frame::number(there.count()))
+    Ok(RespFrame::number(there.count()))
 }
 
 fn type_name(entry: Option<KeyEntry>) -> &'static str {
@@ -62,7 +62,7 @@ fn type_name(entry: Option<KeyEntry>) -> &'static str {
 }
 
 pub(super) fn type_of(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    Ok(Frame::Status(type_name(call.get(node, &call.args[1]))))
+    Ok(RespFrame::Status(type_name(call.get(node, &call.args[1]))))
 }
 
 /// `EXPIRE`, `PEXPIRE`, `EXPIREAT` and `PEXPIREAT`
@@ -112,30 +112,35 @@ fn set_expiry(
     expires: Option<i64>,
 ) -> HandlerResult {
     let Some(entry) = entry else {
-        return Ok(Frame::Integer(0));
+        return Ok(RespFrame::Integer(0));
     };
     call.put(node, &call.args[1], KeyEntry { expires, ..entry })?;
-    Ok(Frame::Integer(1))
+    Ok(RespFrame::Integer(1))
 }
 
 /// `TTL` and `PTTL`
 pub(super) fn ttl(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let unit = ExpiryFormat::of(&call.args[0].keyword()).unit;
     let expires = call.get(node, &call.args[1]).map(|entry| entry.expires);
-    Ok(Frame::Integer(match expires {
+    Ok(RespFrame::Integer(match expires {
         None => -2,
         Some(None) => -1,
         Some(Some(at)) => (at - call.unix_ms(node)).saturating_add(unit / 2) / unit,
     }))
 }
 
-fn matching(call: &CommandCall, node: &mut Node, pattern: &[u8], of_type: Option<&Arg>) -> Frame {
+fn matching(
+    call: &CommandCall,
+    node: &mut Node,
+    pattern: &[u8],
+    of_type: Option<&Arg>,
+) -> RespFrame {
     let mut keys = call.all_keys(node);
     keys.retain(|key| {
         let entry = call.get(node, key).filter(|_| glob::matches(pattern, key));
         entry.is_some() && of_type.is_none_or(|wanted| wanted.is(type_name(entry)))
     });
-    Frame::array(keys.into_iter().map(Frame::Bulk))
+    RespFrame::array(keys.into_iter().map(RespFrame::Bulk))
 }
 
 pub(super) fn keys(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -156,14 +161,14 @@ pub(super) fn scan(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             _ => return Err(ErrorKind::Syntax.into()),
         }
     }
-    Ok(Frame::array([
-        Frame::text(0),
+    Ok(RespFrame::array([
+        RespFrame::text(0),
         matching(call, node, pattern, of_type),
     ]))
 }
 
 pub(super) fn dbsize(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    Ok(Frame::number(call.all_keys(node).len()))
+    Ok(RespFrame::number(call.all_keys(node).len()))
 }
 
 /// `FLUSHALL` and `FLUSHDB`
@@ -181,5 +186,5 @@ pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         }
     }
     call.client.database = own;
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }

@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
-use rebound_sim::valkey::{CallOutcome, ErrorKind};
+use rebound_sim::valkey::{ErrorKind, ModuleCallOutcome};
 
 use super::lookup::wrong_arity;
 use super::store::{List, ValueObject};
 use super::{CommandCall, CommandError, HandlerResult, Node, integer};
-use crate::resp::{Arg, Frame};
+use crate::resp::{Arg, RespFrame};
 
 /// An end of a list.
 #[derive(Copy, Clone, Debug)]
@@ -78,7 +78,7 @@ fn timeout(arg: &Arg) -> Result<u32, CommandError> {
 fn block(call: &mut CommandCall, keys: &[Arg], timeout_ms: u32) -> HandlerResult {
     let keys = keys.iter().map(|key| call.key(key));
     let keys = keys.collect::<Result<_, _>>()?;
-    Err(CommandError::Deferred(CallOutcome::Block {
+    Err(CommandError::Deferred(ModuleCallOutcome::Block {
         keys,
         timeout_ms,
     }))
@@ -93,7 +93,7 @@ pub(super) fn push(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     }
     let length = list.size();
     call.update(node, key, ValueObject::List(list))?;
-    Ok(Frame::number(length))
+    Ok(RespFrame::number(length))
 }
 
 /// Pops up to `count` elements from a list.
@@ -122,10 +122,10 @@ pub(super) fn pop(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
                 return Err(CommandError::err("value is out of range, must be positive"));
             };
             if call.get(node, key).is_none() {
-                return Ok(Frame::NullArray);
+                return Ok(RespFrame::NullArray);
             }
             let taken = take(call, node, key, end, count)?;
-            Ok(Frame::array(taken.into_iter().map(Frame::Bulk)))
+            Ok(RespFrame::array(taken.into_iter().map(RespFrame::Bulk)))
         }
         args => Err(CommandError::Usage(wrong_arity(&args[0].keyword()))),
     }
@@ -137,13 +137,15 @@ pub(super) fn blocking_pop(call: &mut CommandCall, node: &mut Node) -> HandlerRe
     let (keys, timeout_ms) = (&call.args[1..last], timeout(&call.args[last])?);
     for key in keys {
         if let Some(element) = take(call, node, key, ListEnd::of(call), 1)?.pop() {
-            return Ok(Frame::array([key.clone(), element].map(Frame::Bulk)));
+            return Ok(RespFrame::array(
+                [key.clone(), element].map(RespFrame::Bulk),
+            ));
         }
     }
     if node.may_block() {
         block(call, keys, timeout_ms)
     } else {
-        Ok(Frame::NullArray)
+        Ok(RespFrame::NullArray)
     }
 }
 
@@ -159,7 +161,7 @@ pub(super) fn lmove(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let Some(element) = from.pop(&mut list) else {
         return match timeout_ms.filter(|_| node.may_block()) {
             Some(timeout_ms) => block(call, &call.args[1..2], timeout_ms),
-            None => Ok(Frame::Null),
+            None => Ok(RespFrame::Null),
         };
     };
     if source != target {
@@ -168,11 +170,11 @@ pub(super) fn lmove(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     }
     to.push(&mut list, &element);
     call.update(node, target, ValueObject::List(list))?;
-    Ok(Frame::Bulk(element))
+    Ok(RespFrame::Bulk(element))
 }
 
 pub(super) fn llen(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    Ok(Frame::number(call.list(node, &call.args[1])?.size()))
+    Ok(RespFrame::number(call.list(node, &call.args[1])?.size()))
 }
 
 /// Returns the list and the positions that `LRANGE` or `LTRIM` selects.
@@ -185,7 +187,7 @@ fn section(call: &CommandCall, node: &mut Node) -> Result<(List, Range<i64>), Co
 
 pub(super) fn lrange(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (list, places) = section(call, node)?;
-    Ok(Frame::array(
+    Ok(RespFrame::array(
         places.map(|place| list.get(&place).cloned().into()),
     ))
 }
@@ -197,13 +199,13 @@ pub(super) fn ltrim(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         list.remove_mut(&place);
     }
     call.update(node, &call.args[1], ValueObject::List(list))?;
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 pub(super) fn lindex(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let list = call.list(node, &call.args[1])?;
     if list.is_empty() {
-        return Ok(Frame::Null);
+        return Ok(RespFrame::Null);
     }
     let index = integer(&call.args[2])?;
     let place = places(&list, index, index).next();

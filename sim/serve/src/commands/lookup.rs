@@ -3,7 +3,7 @@
 
 use rebound_sim::valkey::{BaseVersion, Behaviour, CommandKind, ErrorKind};
 
-use super::table::{Handler, ServedCommand, TABLE};
+use super::table::{CommandHandler, ServedCommand, TABLE};
 use super::{CommandCall, CommandError};
 use crate::resp::Arg;
 
@@ -18,9 +18,9 @@ impl ServerKind {
     /// Returns the commands that this kind of server has in any version.
     fn commands(self) -> impl Iterator<Item = &'static ServedCommand> {
         TABLE.iter().filter(move |spec| match spec.handler {
-            Handler::Node(_) => self == ServerKind::Node,
-            Handler::Sentinel(_) => self == ServerKind::Sentinel,
-            Handler::Both(_) => true,
+            CommandHandler::Node(_) => self == ServerKind::Node,
+            CommandHandler::Sentinel(_) => self == ServerKind::Sentinel,
+            CommandHandler::Both(_) => true,
         })
     }
 

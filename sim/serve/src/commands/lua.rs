@@ -7,7 +7,7 @@ const MAX_DEPTH: u32 = 16;
 const MAX_SCRIPT_BYTES: usize = 4 << 10;
 
 #[derive(Debug)]
-pub(super) enum Expression {
+pub(super) enum LuaExpression {
     Nil,
     Boolean(bool),
     Integer(i64),
@@ -16,17 +16,17 @@ pub(super) enum Expression {
     Key(usize),
     /// `ARGV[n]`
     Argument(usize),
-    Table(Vec<Expression>),
+    Table(Vec<LuaExpression>),
     /// `server.call(…)`, or `server.pcall(…)` if `protected`.
     Call {
-        args: Vec<Expression>,
+        args: Vec<LuaExpression>,
         protected: bool,
         line: usize,
     },
 }
 
 /// Returns a script's calls followed by its return value, or `None` if it is outside the subset.
-pub(super) fn parse(source: &[u8]) -> Option<Vec<Expression>> {
+pub(super) fn parse(source: &[u8]) -> Option<Vec<LuaExpression>> {
     let source = str::from_utf8(source)
         .ok()
         .filter(|text| text.len() <= MAX_SCRIPT_BYTES)?;
@@ -38,11 +38,11 @@ pub(super) fn parse(source: &[u8]) -> Option<Vec<Expression>> {
     let (mut parser, mut statements) = (LuaParser { source, rest }, Vec::new());
     while !parser.eat("return") && !parser.rest.is_empty() {
         let statement = parser.expression(0);
-        statements.push(statement.filter(|it| matches!(it, Expression::Call { .. }))?);
+        statements.push(statement.filter(|it| matches!(it, LuaExpression::Call { .. }))?);
         parser.eat(";");
     }
     statements.push(if parser.rest.trim().is_empty() {
-        Expression::Nil
+        LuaExpression::Nil
     } else {
         parser.expression(0)?
     });
@@ -70,13 +70,13 @@ impl<'a> LuaParser<'a> {
         Some(inside)
     }
 
-    fn expression(&mut self, depth: u32) -> Option<Expression> {
+    fn expression(&mut self, depth: u32) -> Option<LuaExpression> {
         if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.eat(quote)) {
             let text = self.until(quote).filter(|text| !text.contains('\\'))?;
-            return Some(Expression::String(Arg::new(text)));
+            return Some(LuaExpression::String(Arg::new(text)));
         }
         if self.eat("{") {
-            return self.list("}", depth).map(Expression::Table);
+            return self.list("}", depth).map(LuaExpression::Table);
         }
         let end = self
             .rest
@@ -84,12 +84,14 @@ impl<'a> LuaParser<'a> {
         let name;
         (name, self.rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
         Some(match name {
-            "nil" => Expression::Nil,
-            "true" | "false" => Expression::Boolean(name == "true"),
-            "KEYS" if self.eat("[") => Expression::Key(self.until("]")?.trim().parse().ok()?),
-            "ARGV" if self.eat("[") => Expression::Argument(self.until("]")?.trim().parse().ok()?),
+            "nil" => LuaExpression::Nil,
+            "true" | "false" => LuaExpression::Boolean(name == "true"),
+            "KEYS" if self.eat("[") => LuaExpression::Key(self.until("]")?.trim().parse().ok()?),
+            "ARGV" if self.eat("[") => {
+                LuaExpression::Argument(self.until("]")?.trim().parse().ok()?)
+            }
             "redis.call" | "redis.pcall" | "server.call" | "server.pcall" if self.eat("(") => {
-                Expression::Call {
+                LuaExpression::Call {
                     line: self.source[..self.source.len() - self.rest.len()]
                         .lines()
                         .count(),
@@ -97,11 +99,11 @@ impl<'a> LuaParser<'a> {
                     args: self.list(")", depth)?,
                 }
             }
-            _ => Expression::Integer(name.parse().ok()?),
+            _ => LuaExpression::Integer(name.parse().ok()?),
         })
     }
 
-    fn list(&mut self, end: &str, depth: u32) -> Option<Vec<Expression>> {
+    fn list(&mut self, end: &str, depth: u32) -> Option<Vec<LuaExpression>> {
         let mut items = Vec::new();
         while !self.eat(end) {
             if depth == MAX_DEPTH || (!items.is_empty() && !self.eat(",")) {

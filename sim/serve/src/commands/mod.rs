@@ -22,23 +22,23 @@ pub(crate) use connection::ClientInfo;
 pub(crate) use lookup::{ServerKind, lookup};
 pub(crate) use pubsub::ConnectionMode;
 pub(crate) use sentinel::event;
-pub(crate) use store::ContentStore;
+pub(crate) use store::ClientDataStore;
 pub(crate) use table::ServedCommand;
 
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{
-    Behaviour, CallOutcome, Command, ErrorKind, ModuleContext as Node, Reply, Role,
+    Behaviour, Command, ErrorKind, ModuleCallOutcome, ModuleContext as Node, Reply, Role,
 };
 
-use self::table::Handler;
+use self::table::CommandHandler;
 use crate::config::SessionConfig;
-use crate::resp::{Arg, Frame};
+use crate::resp::{Arg, RespFrame};
 
 /// The context in which a command executes.
 pub(crate) struct CommandCall<'a> {
     pub args: &'a [Arg],
     pub client: &'a mut ClientInfo,
-    pub store: &'a mut ContentStore,
+    pub store: &'a mut ClientDataStore,
     pub setting: &'a SessionConfig,
     pub server: ServerIdentity,
 }
@@ -46,9 +46,9 @@ pub(crate) struct CommandCall<'a> {
 impl CommandCall<'_> {
     pub(crate) fn on_node(&mut self, spec: &ServedCommand, node: &mut Node) -> HandlerResult {
         match spec.handler {
-            Handler::Node(handler) => handler(self, node),
-            Handler::Both(handler) => handler(self),
-            Handler::Sentinel(_) => unreachable!("looked up for a node"),
+            CommandHandler::Node(handler) => handler(self, node),
+            CommandHandler::Both(handler) => handler(self),
+            CommandHandler::Sentinel(_) => unreachable!("looked up for a node"),
         }
     }
 
@@ -58,9 +58,9 @@ impl CommandCall<'_> {
         sentinel: &SentinelInfo,
     ) -> HandlerResult {
         match spec.handler {
-            Handler::Sentinel(handler) => handler(self, sentinel),
-            Handler::Both(handler) => handler(self),
-            Handler::Node(_) => unreachable!("looked up for a Sentinel"),
+            CommandHandler::Sentinel(handler) => handler(self, sentinel),
+            CommandHandler::Both(handler) => handler(self),
+            CommandHandler::Node(_) => unreachable!("looked up for a Sentinel"),
         }
     }
 }
@@ -93,7 +93,7 @@ impl ServerIdentity {
 }
 
 /// The result of a command handler.
-pub(crate) type HandlerResult = Result<Frame, CommandError>;
+pub(crate) type HandlerResult = Result<RespFrame, CommandError>;
 
 /// The reason that a handler has no reply. Texts omit the leading `-`.
 #[derive(Debug)]
@@ -105,7 +105,7 @@ pub(crate) enum CommandError {
     /// Rebound does not implement `what`, which Valkey may or may not have.
     Unknown { what: String, text: String },
     /// The model completes the command, for example by blocking.
-    Deferred(CallOutcome),
+    Deferred(ModuleCallOutcome),
 }
 
 impl CommandError {
@@ -136,9 +136,9 @@ fn native(node: &mut Node, command: Command) -> HandlerResult {
     if let Reply::Error(error) = reply {
         Err(error.into())
     } else if let Reply::Int(number) = reply {
-        Ok(Frame::number(number))
+        Ok(RespFrame::number(number))
     } else {
-        Ok(Frame::OK)
+        Ok(RespFrame::OK)
     }
 }
 

@@ -4,7 +4,7 @@ use rebound_sim::valkey::BaseVersion;
 use rpds::RedBlackTreeSet;
 
 use super::{CommandCall, CommandError, HandlerResult, Node, glob};
-use crate::resp::{Arg, Frame, Protocol};
+use crate::resp::{Arg, Protocol, RespFrame};
 
 /// A connection's protocol and subscriptions. It is cheap to clone, and travels with the reply that
 /// changes it.
@@ -25,10 +25,10 @@ impl ConnectionMode {
     }
 
     /// Returns one frame for each subscription that matches a message.
-    pub(crate) fn deliveries(&self, channel: &Arg, text: &Arg) -> Vec<Frame> {
+    pub(crate) fn deliveries(&self, channel: &Arg, text: &Arg) -> Vec<RespFrame> {
         let push = |kind: &str, args: &[&Arg]| {
-            let args = args.iter().map(|arg| Frame::Bulk((*arg).clone()));
-            Frame::Push([Frame::text(kind)].into_iter().chain(args).collect())
+            let args = args.iter().map(|arg| RespFrame::Bulk((*arg).clone()));
+            RespFrame::Push([RespFrame::text(kind)].into_iter().chain(args).collect())
         };
         let direct = (self.channels.contains(channel)).then(|| push("message", &[channel, text]));
         let fitting = self
@@ -49,9 +49,13 @@ fn subscribed<'a>(call: &'a mut CommandCall) -> &'a mut RedBlackTreeSet<Arg> {
     }
 }
 
-fn confirmation(call: &CommandCall, name: Option<Arg>) -> Frame {
-    let left = Frame::number(call.client.mode.subscriptions());
-    Frame::Push(vec![Frame::text(call.args[0].keyword()), name.into(), left])
+fn confirmation(call: &CommandCall, name: Option<Arg>) -> RespFrame {
+    let left = RespFrame::number(call.client.mode.subscriptions());
+    RespFrame::Push(vec![
+        RespFrame::text(call.args[0].keyword()),
+        name.into(),
+        left,
+    ])
 }
 
 /// `SUBSCRIBE` and `PSUBSCRIBE`
@@ -60,7 +64,7 @@ pub(super) fn subscribe(call: &mut CommandCall) -> HandlerResult {
         subscribed(call).insert_mut(name.clone());
         confirmation(call, Some(name.clone()))
     });
-    Ok(Frame::Several(confirmations.collect()))
+    Ok(RespFrame::Several(confirmations.collect()))
 }
 
 /// `UNSUBSCRIBE` and `PUNSUBSCRIBE`
@@ -83,7 +87,7 @@ pub(super) fn unsubscribe(call: &mut CommandCall) -> HandlerResult {
         subscribed(call).remove_mut(&name);
         confirmation(call, Some(name))
     });
-    Ok(Frame::Several(confirmations.collect()))
+    Ok(RespFrame::Several(confirmations.collect()))
 }
 
 pub(super) fn publish(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -95,5 +99,5 @@ pub(super) fn publish(call: &mut CommandCall, node: &mut Node) -> HandlerResult 
     let (here, _) = node.connection();
     let modes = (subscribers.iter()).filter_map(|slot| call.store.subscribers.get(&(here, *slot)));
     let deliveries = modes.flat_map(|mode| mode.deliveries(channel, text));
-    Ok(Frame::number(deliveries.count()))
+    Ok(RespFrame::number(deliveries.count()))
 }

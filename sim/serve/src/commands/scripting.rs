@@ -4,12 +4,12 @@
 use rebound_sim::valkey::{BaseVersion, CommandKind, ErrorKind, Flags, NodeId};
 
 use super::lookup::{ServerKind, lookup};
-use super::lua::{self, Expression};
+use super::lua::{self, LuaExpression};
 use super::table::ServedCommand;
-use super::{CommandCall, CommandError, ContentStore, HandlerResult, Node, integer};
-use crate::resp::{Arg, Frame};
+use super::{ClientDataStore, CommandCall, CommandError, HandlerResult, Node, integer};
+use crate::resp::{Arg, RespFrame};
 
-impl ContentStore {
+impl ClientDataStore {
     /// Returns the kind that the gates use for a request. A script's shebang line may declare flags
     /// (`evalGetCommandFlags`).
     pub(crate) fn kind(&self, spec: &ServedCommand, args: &[Arg]) -> CommandKind {
@@ -49,7 +49,7 @@ fn compile(
     call: &mut CommandCall,
     node: &Node,
     source: &Arg,
-) -> Result<(String, Vec<Expression>), CommandError> {
+) -> Result<(String, Vec<LuaExpression>), CommandError> {
     if source.starts_with(b"#!") && !call.server.behaviour.redis.scripts_declare {
         return Err(ErrorKind::ScriptShebang.into());
     }
@@ -67,12 +67,12 @@ fn compile(
 }
 
 pub(super) fn load(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    Ok(Frame::text(compile(call, node, &call.args[2])?.0))
+    Ok(RespFrame::text(compile(call, node, &call.args[2])?.0))
 }
 
 pub(super) fn exists(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let there = |sha| Frame::number(cached(call, node, sha).is_some());
-    Ok(Frame::array(call.args[2..].iter().map(there)))
+    let there = |sha| RespFrame::number(cached(call, node, sha).is_some());
+    Ok(RespFrame::array(call.args[2..].iter().map(there)))
 }
 
 pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -80,7 +80,7 @@ pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     for (_, processes) in call.store.scripts.values_mut() {
         processes.remove(&own);
     }
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 /// `EVAL`, `EVALSHA`, `EVAL_RO` and `EVALSHA_RO`
@@ -117,7 +117,7 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     for statement in &statements {
         result = script.value(call, node, statement)?;
     }
-    Ok(result.unwrap_or(Frame::Null))
+    Ok(result.unwrap_or(RespFrame::Null))
 }
 
 /// The inputs of a running script.
@@ -135,39 +135,40 @@ impl RunningScript<'_> {
         &self,
         call: &mut CommandCall,
         node: &mut Node,
-        of: &Expression,
-    ) -> Result<Option<Frame>, CommandError> {
-        let nth = |args: &[Arg], n: usize| args.get(n.wrapping_sub(1)).cloned().map(Frame::Bulk);
-        let mut values = |items: &[Expression]| -> Result<Vec<_>, CommandError> {
+        of: &LuaExpression,
+    ) -> Result<Option<RespFrame>, CommandError> {
+        let nth =
+            |args: &[Arg], n: usize| args.get(n.wrapping_sub(1)).cloned().map(RespFrame::Bulk);
+        let mut values = |items: &[LuaExpression]| -> Result<Vec<_>, CommandError> {
             items
                 .iter()
                 .map(|item| self.value(call, node, item))
                 .collect()
         };
         Ok(match of {
-            Expression::Nil => None,
-            Expression::Boolean(false) => Some(Frame::Null),
-            Expression::Boolean(true) => Some(Frame::Integer(1)),
-            Expression::Integer(number) => Some(Frame::Integer(*number)),
-            Expression::String(text) => Some(Frame::Bulk(text.clone())),
-            Expression::Key(n) => nth(self.keys, *n),
-            Expression::Argument(n) => nth(self.arguments, *n),
-            Expression::Table(items) => Some(Frame::array(
+            LuaExpression::Nil => None,
+            LuaExpression::Boolean(false) => Some(RespFrame::Null),
+            LuaExpression::Boolean(true) => Some(RespFrame::Integer(1)),
+            LuaExpression::Integer(number) => Some(RespFrame::Integer(*number)),
+            LuaExpression::String(text) => Some(RespFrame::Bulk(text.clone())),
+            LuaExpression::Key(n) => nth(self.keys, *n),
+            LuaExpression::Argument(n) => nth(self.arguments, *n),
+            LuaExpression::Table(items) => Some(RespFrame::array(
                 values(items)?.into_iter().map_while(|item| item),
             )),
-            Expression::Call {
+            LuaExpression::Call {
                 args,
                 protected,
                 line,
             } => {
                 let args = values(args)?;
                 Some(match self.call(call, node, args) {
-                    Ok(Frame::NullArray) | Err(CommandError::Deferred(_)) => Frame::Null,
+                    Ok(RespFrame::NullArray) | Err(CommandError::Deferred(_)) => RespFrame::Null,
                     Ok(reply) => reply,
                     Err(CommandError::Usage(text) | CommandError::Refused(_, text))
                         if *protected =>
                     {
-                        Frame::Error(text)
+                        RespFrame::Error(text)
                     }
                     Err(failure) => {
                         return Err(self.with_position(failure, *line, call.server.behaviour.base));
@@ -203,11 +204,11 @@ impl RunningScript<'_> {
         &self,
         call: &mut CommandCall,
         node: &mut Node,
-        values: Vec<Option<Frame>>,
+        values: Vec<Option<RespFrame>>,
     ) -> HandlerResult {
         let args = values.into_iter().map(|value| match value {
-            Some(Frame::Bulk(arg)) => Ok(arg),
-            Some(Frame::Integer(number)) => Ok(Arg::new(number.to_string())),
+            Some(RespFrame::Bulk(arg)) => Ok(arg),
+            Some(RespFrame::Integer(number)) => Ok(Arg::new(number.to_string())),
             Some(_) | None => Err(CommandError::err(
                 "Command arguments must be strings or integers",
             )),

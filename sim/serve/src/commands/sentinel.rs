@@ -10,7 +10,7 @@ use rebound_sim::valkey::{AddressBook, Role};
 use super::info::run_id;
 use super::{CommandCall, CommandError, HandlerResult, long_id};
 use crate::config::{HOST, SessionConfig};
-use crate::resp::{Arg, Frame};
+use crate::resp::{Arg, RespFrame};
 
 fn id(sentinel: SentinelId) -> String {
     long_id(u64::from(sentinel.0) + 1)
@@ -70,7 +70,7 @@ pub(crate) fn event(
 }
 
 /// `addReplySentinelValkeyInstance`
-fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> Frame {
+fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> RespFrame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
     let (setting, config) = (call.setting, survey.config);
     let process = match entry.who {
@@ -125,8 +125,8 @@ fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> 
     }
     let fields = fields
         .into_iter()
-        .map(|(name, value)| (name, Frame::text(value)));
-    Frame::Map(fields.collect())
+        .map(|(name, value)| (name, RespFrame::text(value)));
+    RespFrame::Map(fields.collect())
 }
 
 /// `sentinelGetPrimaryByNameOrReplyError`
@@ -139,7 +139,7 @@ fn check_name(call: &CommandCall) -> Result<(), CommandError> {
 }
 
 pub(super) fn primaries(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    Ok(Frame::array([describe(call, survey, &survey.primary)]))
+    Ok(RespFrame::array([describe(call, survey, &survey.primary)]))
 }
 
 pub(super) fn primary(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
@@ -162,23 +162,23 @@ fn describe_all(
 ) -> HandlerResult {
     check_name(call)?;
     let described = entries.iter().map(|entry| describe(call, survey, entry));
-    Ok(Frame::array(described))
+    Ok(RespFrame::array(described))
 }
 
 pub(super) fn address(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
     let port = port(call.setting, InstanceId::Node(survey.address));
-    let address = Frame::array([Frame::text(HOST), Frame::text(port)]);
-    Ok(check_name(call).map_or(Frame::NullArray, |()| address))
+    let address = RespFrame::array([RespFrame::text(HOST), RespFrame::text(port)]);
+    Ok(check_name(call).map_or(RespFrame::NullArray, |()| address))
 }
 
 pub(super) fn myid(_: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    Ok(Frame::text(id(survey.id)))
+    Ok(RespFrame::text(id(survey.id)))
 }
 
 pub(super) fn role(_: &mut CommandCall, _: &SentinelInfo) -> HandlerResult {
-    Ok(Frame::array([
-        Frame::text("sentinel"),
-        Frame::array([Frame::text(MONITORED)]),
+    Ok(RespFrame::array([
+        RespFrame::text("sentinel"),
+        RespFrame::array([RespFrame::text(MONITORED)]),
     ]))
 }
 

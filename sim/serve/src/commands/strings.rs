@@ -6,7 +6,7 @@ use super::keys::ExpiryFormat;
 use super::lookup::wrong_arity;
 use super::store::{KeyEntry, ValueObject};
 use super::{CommandCall, CommandError, HandlerResult, Node, integer};
-use crate::resp::{Arg, Frame};
+use crate::resp::{Arg, RespFrame};
 
 /// The condition option of `SET`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -88,7 +88,10 @@ fn set_generic(
         let object = ValueObject::String(value.clone());
         call.put(node, key, KeyEntry { object, expires })?;
     }
-    Ok(old.map_or(if sets { Frame::OK } else { Frame::Null }, Frame::from))
+    Ok(old.map_or(
+        if sets { RespFrame::OK } else { RespFrame::Null },
+        RespFrame::from,
+    ))
 }
 
 pub(super) fn set(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -103,7 +106,7 @@ pub(super) fn setnx(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         ..SetOptions::default()
     };
     let reply = set_generic(call, node, [&call.args[1], &call.args[2]], options)?;
-    Ok(Frame::number(reply == Frame::OK))
+    Ok(RespFrame::number(reply == RespFrame::OK))
 }
 
 /// `SETEX` and `PSETEX`
@@ -131,7 +134,7 @@ pub(super) fn mset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     for [key, value] in pairs {
         set_generic(call, node, [key, value], SetOptions::default())?;
     }
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 pub(super) fn get(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -146,12 +149,12 @@ pub(super) fn getdel(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 pub(super) fn mget(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let value = |key| call.string(node, key).unwrap_or_default().into();
-    Ok(Frame::array(call.args[1..].iter().map(value)))
+    Ok(RespFrame::array(call.args[1..].iter().map(value)))
 }
 
 pub(super) fn strlen(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let value = call.string(node, &call.args[1])?;
-    Ok(Frame::number(value.map_or(0, |value| value.len())))
+    Ok(RespFrame::number(value.map_or(0, |value| value.len())))
 }
 
 /// `INCR` and `INCRBY`
@@ -177,5 +180,5 @@ fn add(call: &mut CommandCall, node: &mut Node, step: i64) -> HandlerResult {
         return Err(CommandError::err("increment or decrement would overflow"));
     };
     call.update(node, key, ValueObject::String(Arg::new(sum.to_string())))?;
-    Ok(Frame::Integer(sum))
+    Ok(RespFrame::Integer(sum))
 }

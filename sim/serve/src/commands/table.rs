@@ -19,12 +19,12 @@ pub(crate) struct ServedCommand {
     pub arity: i64,
     pub kind: CommandKind,
     pub keys: KeySpec,
-    pub handler: Handler,
+    pub handler: CommandHandler,
 }
 
 /// A command's implementation, by the kinds of server that have it.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum Handler {
+pub(crate) enum CommandHandler {
     Node(fn(&mut CommandCall, &mut Node) -> HandlerResult),
     Sentinel(fn(&mut CommandCall, &SentinelInfo) -> HandlerResult),
     Both(fn(&mut CommandCall) -> HandlerResult),
@@ -83,7 +83,7 @@ macro_rules! table {
             arity: $arity,
             kind: CommandKind::$kind,
             keys: KeySpec::$keys,
-            handler: Handler::$who($handler),
+            handler: CommandHandler::$who($handler),
         },)*];
     };
 }

@@ -1,16 +1,18 @@
 //! Transactions and `WAIT`, which the model implements (multi.c, replication.c).
 
-use rebound_sim::valkey::{CallOutcome, Command};
+use rebound_sim::valkey::{Command, ModuleCallOutcome};
 
 use super::{CommandCall, CommandError, HandlerResult, Node, integer, native};
-use crate::resp::Frame;
+use crate::resp::RespFrame;
 
 pub(super) fn multi(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     native(node, Command::Multi)
 }
 
 pub(super) fn exec(_: &mut CommandCall, _: &mut Node) -> HandlerResult {
-    Err(CommandError::Deferred(CallOutcome::Execute(Command::Exec)))
+    Err(CommandError::Deferred(ModuleCallOutcome::Execute(
+        Command::Exec,
+    )))
 }
 
 pub(super) fn discard(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -21,7 +23,7 @@ pub(super) fn watch(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     for key in &call.args[1..] {
         native(node, Command::Watch(call.key(key)?))?;
     }
-    Ok(Frame::OK)
+    Ok(RespFrame::OK)
 }
 
 pub(super) fn unwatch(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -42,7 +44,7 @@ pub(super) fn wait(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         },
     };
     if node.may_block() {
-        Err(CommandError::Deferred(CallOutcome::Execute(command)))
+        Err(CommandError::Deferred(ModuleCallOutcome::Execute(command)))
     } else {
         native(node, command)
     }

@@ -12,7 +12,7 @@ use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 use crate::bridge::RecordedSession;
 use crate::config::SessionConfig;
 use crate::reconstruct::name;
-use crate::transcript::{WireConnection, WireExchange};
+use crate::transcript::{RequestReplyExchange, WireConnection};
 
 /// The minimum interval between identical lines about a client.
 const REPEAT_INTERVAL: Duration = Duration::secs(1);
@@ -23,16 +23,16 @@ const MAX_TOPICS: usize = 100;
 pub(super) type LineSink<'a> = Cell<Option<&'a dyn Fn(StoryLine)>>;
 
 /// A sink that reports node, operator and fault events, as `rebound replay` does.
-pub(super) struct ServerCommentary<'a> {
+pub(super) struct ServerEventPrinter<'a> {
     run: RunState,
     story: Story,
     filter: StoryFilter,
     line_sink: &'a LineSink<'a>,
 }
 
-impl<'a> ServerCommentary<'a> {
+impl<'a> ServerEventPrinter<'a> {
     pub(super) fn new(setting: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
-        ServerCommentary {
+        ServerEventPrinter {
             run: RunState::new(&RecordedSession::empty_plan(setting), setting.behaviour),
             story: Story::default(),
             filter: StoryFilter {
@@ -45,7 +45,7 @@ impl<'a> ServerCommentary<'a> {
     }
 }
 
-impl Sink for ServerCommentary<'_> {
+impl Sink for ServerEventPrinter<'_> {
     fn record(&mut self, record: &Record) {
         if let Some(tell) = self.line_sink.get() {
             self.run.observe(record);
@@ -60,18 +60,18 @@ impl Sink for ServerCommentary<'_> {
 /// A rate-limited report of the errors and redirects that clients get, and of the nodes that serve
 /// them.
 #[derive(Default)]
-pub(super) struct ClientCommentary {
+pub(super) struct ClientErrorPrinter {
     /// By client, listener and error code: the time of the last line, and the number suppressed
     /// since.
     topics: BTreeMap<(String, Addr, Option<String>), (Time, u64)>,
 }
 
-impl ClientCommentary {
+impl ClientErrorPrinter {
     pub(super) fn line(
         &mut self,
         setting: &SessionConfig,
         connection: &WireConnection,
-        exchange: &WireExchange,
+        exchange: &RequestReplyExchange,
     ) -> Option<StoryLine> {
         let ((moment, reply), code) = (exchange.answer?, exchange.error_code());
         if !exchange.is_data_command() {

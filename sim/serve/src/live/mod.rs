@@ -20,13 +20,13 @@ use rebound_view::StoryLine;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use self::commentary::{LineSink, ServerCommentary};
+use self::commentary::{LineSink, ServerEventPrinter};
 use self::pacing::{LiveFrontend, MAX_SLEEP, PacingState};
-use self::sockets::Sockets;
-use crate::bridge::Bridge;
+use self::sockets::SocketTable;
+use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
 use crate::session::Session;
-use crate::step::{ClientAction, EndReason};
+use crate::step::{ClientAction, SessionEndReason};
 
 /// Options for serving a scenario.
 #[derive(Copy, Clone, Debug)]
@@ -44,7 +44,8 @@ pub struct Options {
 
 /// The addresses at which clients reach the servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct Addresses {
+#[serde(rename = "Addresses")]
+pub struct ServerAddresses {
     /// `standalone`, `cluster` or `sentinel`.
     pub mode: &'static str,
     /// The address of the node or host name at which clients start.
@@ -85,7 +86,7 @@ pub struct ServeOutcome {
 pub struct LiveServer {
     setting: SessionConfig,
     options: Options,
-    sockets: Sockets,
+    sockets: SocketTable,
 }
 
 impl LiveServer {
@@ -105,7 +106,7 @@ impl LiveServer {
                 (1 << 16) - count
             )));
         }
-        let sockets = Sockets::new(&ports, options.max_connections)?;
+        let sockets = SocketTable::new(&ports, options.max_connections)?;
         setting.ports = sockets.ports();
         Ok(LiveServer {
             setting,
@@ -115,14 +116,14 @@ impl LiveServer {
     }
 
     /// Returns the addresses that it listens on.
-    pub fn addresses(&self) -> Addresses {
+    pub fn addresses(&self) -> ServerAddresses {
         let (setting, plan) = (&self.setting, &self.setting.plan);
         let mut all = setting.listeners().map(|(address, name)| ListenAddress {
             name: name.to_owned(),
             address: setting.socket(address),
         });
         let load = plan.limits.load_until.since(setting.start_time());
-        Addresses {
+        ServerAddresses {
             mode: match (&plan.cluster, &plan.sentinel) {
                 (Some(_), _) => "cluster",
                 (None, Some(_)) => "sentinel",
@@ -143,7 +144,7 @@ impl LiveServer {
     /// If a port cannot be reopened, or polling the sockets fails.
     pub fn serve(
         self,
-        ends: &mut dyn FnMut() -> Option<EndReason>,
+        ends: &mut dyn FnMut() -> Option<SessionEndReason>,
         tell: &dyn Fn(StoryLine),
     ) -> io::Result<ServeOutcome> {
         let LiveServer {
@@ -171,10 +172,10 @@ impl LiveServer {
             started: (Instant::now(), start_time),
             progress: PacingState::default(),
         };
-        let bridge = Bridge::run(
+        let bridge = RealClientBridge::run(
             &setting,
             live,
-            &mut ServerCommentary::new(&setting, &line_sink, start_time),
+            &mut ServerEventPrinter::new(&setting, &line_sink, start_time),
         );
         let (digest, mut live) = (bridge.digest(), bridge.frontend);
         live.sockets.flush();

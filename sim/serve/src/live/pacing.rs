@@ -9,12 +9,12 @@ use rebound_engine::Time;
 use rebound_net::CloseReason;
 
 use super::Options;
-use super::commentary::{ClientCommentary, LineSink};
-use super::sockets::Sockets;
-use crate::bridge::{BridgeStatus, Frontend};
+use super::commentary::{ClientErrorPrinter, LineSink};
+use super::sockets::SocketTable;
+use crate::bridge::{ClientBridgeStatus, ClientFrontend};
 use crate::config::SessionConfig;
-use crate::step::{ClientAction, EndReason, SessionStep};
-use crate::transcript::{WireConnection, WireExchange};
+use crate::step::{ClientAction, SessionEndReason, SessionStep};
+use crate::transcript::{RequestReplyExchange, WireConnection};
 
 /// The longest interval between checks for a request to stop.
 pub(super) const MAX_SLEEP: Duration = Duration::from_millis(20);
@@ -29,9 +29,9 @@ const LINGER: rebound_engine::Duration = rebound_engine::Duration::millis(10);
 pub(super) struct LiveFrontend<'a> {
     pub setting: &'a SessionConfig,
     pub options: Options,
-    pub sockets: Sockets,
+    pub sockets: SocketTable,
     pub line_sink: &'a LineSink<'a>,
-    pub ends: &'a mut dyn FnMut() -> Option<EndReason>,
+    pub ends: &'a mut dyn FnMut() -> Option<SessionEndReason>,
     /// The wall-clock and virtual times of the first connection.
     pub started: (Instant, Time),
     pub progress: PacingState,
@@ -48,8 +48,8 @@ pub(super) struct PacingState {
     waiting: BTreeMap<u32, Time>,
     lingering: BTreeSet<(Time, u32)>,
     /// The reason for the end, and its time, which is delayed so that replies in flight can arrive.
-    ending: Option<(EndReason, Time)>,
-    commentary: ClientCommentary,
+    ending: Option<(SessionEndReason, Time)>,
+    commentary: ClientErrorPrinter,
     pub steps: Vec<SessionStep>,
     /// The largest lag of virtual time behind the wall clock.
     pub late: rebound_engine::Duration,
@@ -79,7 +79,7 @@ impl LiveFrontend<'_> {
     }
 
     /// Polls the sockets, waiting until the virtual time `until` at the latest.
-    fn poll(&mut self, until: Time, status: &BridgeStatus) -> io::Result<()> {
+    fn poll(&mut self, until: Time, status: &ClientBridgeStatus) -> io::Result<()> {
         // Close a port before its clients learn that the process is gone, since they redial
         // immediately.
         self.sync_ports(status.listening)?;
@@ -110,13 +110,13 @@ impl LiveFrontend<'_> {
         Ok(())
     }
 
-    fn end(&mut self, reached: Time, status: &BridgeStatus) -> Option<EndReason> {
+    fn end(&mut self, reached: Time, status: &ClientBridgeStatus) -> Option<SessionEndReason> {
         let is_over = reached >= self.setting.plan.limits.load_until && !status.is_busy;
         if status.is_full {
-            return Some(EndReason::Full);
+            return Some(SessionEndReason::Full);
         }
         if is_over && !self.options.stays {
-            return Some(EndReason::Over);
+            return Some(SessionEndReason::Over);
         }
         let progress = &mut self.progress;
         let ending = progress
@@ -127,8 +127,8 @@ impl LiveFrontend<'_> {
     }
 }
 
-impl Frontend for LiveFrontend<'_> {
-    fn next_step(&mut self, now: Time, until: Time, status: &BridgeStatus) -> Option<Time> {
+impl ClientFrontend for LiveFrontend<'_> {
+    fn next_step(&mut self, now: Time, until: Time, status: &ClientBridgeStatus) -> Option<Time> {
         let now = now.max(self.started.1);
         if now >= until {
             return None;
@@ -151,7 +151,7 @@ impl Frontend for LiveFrontend<'_> {
                 self.progress.failure = Some(error);
                 self.sockets
                     .actions
-                    .push_back(ClientAction::End(EndReason::Stopped));
+                    .push_back(ClientAction::End(SessionEndReason::Stopped));
             }
         }
     }
@@ -181,7 +181,7 @@ impl Frontend for LiveFrontend<'_> {
         self.sockets.hang_up(connection, how);
     }
 
-    fn on_reply(&mut self, connection: &WireConnection, exchange: &WireExchange) {
+    fn on_reply(&mut self, connection: &WireConnection, exchange: &RequestReplyExchange) {
         if connection.unanswered.is_empty() {
             self.progress.waiting.remove(&exchange.connection);
         }

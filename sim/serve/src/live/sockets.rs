@@ -25,7 +25,7 @@ const MAX_ACCEPTS_PER_POLL: usize = 100;
 
 /// An accepted connection.
 #[derive(Debug)]
-struct Peer {
+struct AcceptedConnection {
     stream: TcpStream,
     /// `None` once reading has ended.
     reader: Option<RequestReader>,
@@ -34,7 +34,7 @@ struct Peer {
     closing: Option<CloseReason>,
 }
 
-impl Peer {
+impl AcceptedConnection {
     fn size(&self) -> usize {
         self.output.capacity() + self.reader.as_ref().map_or(0, RequestReader::size)
     }
@@ -55,11 +55,11 @@ impl Peer {
 
 /// All ports and connections. Poll tokens number the ports first, then the connections.
 #[derive(Debug)]
-pub(super) struct Sockets {
+pub(super) struct SocketTable {
     poll: Poll,
     events: Events,
     listeners: Vec<ReservedListener>,
-    peers: BTreeMap<u32, Peer>,
+    peers: BTreeMap<u32, AcceptedConnection>,
     opened: u32,
     most: usize,
     /// The number of connections rejected because of the connection limit.
@@ -77,14 +77,14 @@ pub(super) struct Sockets {
     pub finished: Vec<u32>,
 }
 
-impl Sockets {
+impl SocketTable {
     /// Listens on these ports, with a limit of `most` simultaneous connections.
-    pub(super) fn new(ports: &[u16], most: usize) -> io::Result<Sockets> {
+    pub(super) fn new(ports: &[u16], most: usize) -> io::Result<SocketTable> {
         let poll = Poll::new()?;
         let listeners = (0..)
             .zip(ports)
             .map(|(place, port)| ReservedListener::new(*port, Token(place), poll.registry()));
-        Ok(Sockets {
+        Ok(SocketTable {
             listeners: listeners.collect::<io::Result<_>>()?,
             poll,
             events: Events::with_capacity(1_024),
@@ -168,7 +168,7 @@ impl Sockets {
             }
             // This fails only if the client has already gone, which the first read detects.
             let _ = stream.set_nodelay(true);
-            let peer = Peer {
+            let peer = AcceptedConnection {
                 stream,
                 reader: Some(RequestReader::default()),
                 output: VecDeque::new(),
@@ -229,7 +229,12 @@ impl Sockets {
             return;
         }
         self.uncounted = 0;
-        while self.peers.values().map(Peer::size).sum::<usize>() > MAX_BUFFERED_BYTES
+        while self
+            .peers
+            .values()
+            .map(AcceptedConnection::size)
+            .sum::<usize>()
+            > MAX_BUFFERED_BYTES
             && let Some((&largest, _)) = self.peers.iter().max_by_key(|(_, peer)| peer.size())
         {
             self.close(largest);

@@ -4,50 +4,52 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use rebound_sim::client::CommandOutcome;
-use rebound_sim::valkey::{CallId, CommandKind, ErrorKind, Redirect, Reply};
+use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Redirect, Reply};
 
 use crate::resp::Arg;
-use crate::transcript::{ClosedBy, InputMoment, SubscriptionEvent, Transcript};
+use crate::transcript::{
+    BridgeInputEvent, ConnectionCloseCause, SessionTranscript, SubscriptionEvent,
+};
 
 /// A data request, a whole transaction, or a subscription to one channel.
 #[derive(Debug)]
-pub(super) struct Attempt<'a> {
+pub(super) struct RequestAttempt<'a> {
     pub connection: u32,
-    pub calls: Vec<CallId>,
+    pub calls: Vec<ExternalRequestId>,
     pub kind: CommandKind,
     /// The arguments that identify a resend. For a transaction they are those of its first queued
     /// command, since it may be abandoned halfway.
     pub args: &'a [Arg],
     pub channel: u32,
-    pub begun: InputMoment,
+    pub begun: BridgeInputEvent,
     /// `None` if the attempt was still waiting when its client or the session ended.
-    pub ended: Option<(InputMoment, AttemptOutcome)>,
+    pub ended: Option<(BridgeInputEvent, RequestAttemptOutcome)>,
     pub writes: Range<u32>,
 }
 
-impl Attempt<'_> {
+impl RequestAttempt<'_> {
     pub(super) fn has_failed(&self) -> bool {
         self.ended
-            .is_some_and(|(_, outcome)| outcome != AttemptOutcome::Served)
+            .is_some_and(|(_, outcome)| outcome != RequestAttemptOutcome::Served)
     }
 
     /// Returns true if this attempt was still waiting when `later` began.
-    pub(super) fn overlaps(&self, later: &Attempt) -> bool {
+    pub(super) fn overlaps(&self, later: &RequestAttempt) -> bool {
         self.ended.is_none_or(|(ended, _)| ended > later.begun)
     }
 }
 
 /// The outcome of an attempt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum AttemptOutcome {
+pub(super) enum RequestAttemptOutcome {
     Served,
     Redirected(Redirect),
     Failed(CommandOutcome),
 }
 
-impl AttemptOutcome {
+impl RequestAttemptOutcome {
     /// Classifies a reply. An error that would occur without a failover too counts as served.
-    fn of(reply: Reply) -> AttemptOutcome {
+    fn of(reply: Reply) -> RequestAttemptOutcome {
         use ErrorKind::{
             Arity, CrossSlot, ExecAbort, MultiInTransaction, NotInTransaction, SubscriberContext,
             SubscriberContextUnsharded, UnknownCommand, WatchInTransaction,
@@ -64,23 +66,23 @@ impl AttemptOutcome {
             WatchInTransaction,
         ];
         if let Reply::Redirect(redirect) = reply {
-            AttemptOutcome::Redirected(redirect)
+            RequestAttemptOutcome::Redirected(redirect)
         } else if let Reply::Error(error) = reply
             && !USAGE_ERRORS.contains(&error)
         {
-            AttemptOutcome::Failed(CommandOutcome::Error(error))
+            RequestAttemptOutcome::Failed(CommandOutcome::Error(error))
         } else {
-            AttemptOutcome::Served
+            RequestAttemptOutcome::Served
         }
     }
 }
 
 /// Returns all attempts in the order in which they began.
-pub(super) fn attempts(transcript: &Transcript) -> Vec<Attempt<'_>> {
+pub(super) fn attempts(transcript: &SessionTranscript) -> Vec<RequestAttempt<'_>> {
     use CommandKind::{Discard, Exec, Multi, Reset};
     let mut attempts = Vec::new();
-    let mut transactions: BTreeMap<u32, Vec<CallId>> = BTreeMap::new();
-    for (call, exchange) in (0..).map(CallId).zip(&transcript.exchanges) {
+    let mut transactions: BTreeMap<u32, Vec<ExternalRequestId>> = BTreeMap::new();
+    for (call, exchange) in (0..).map(ExternalRequestId).zip(&transcript.exchanges) {
         let conn = exchange.connection;
         if let Some(calls) = transactions.get_mut(&conn) {
             calls.push(call);
@@ -104,9 +106,9 @@ pub(super) fn attempts(transcript: &Transcript) -> Vec<Attempt<'_>> {
     );
     for &(moment, _, what) in &transcript.subscriptions {
         if let SubscriptionEvent::Joined(channel, call) = what {
-            attempts.push(Attempt {
+            attempts.push(RequestAttempt {
                 channel,
-                ended: Some((moment, AttemptOutcome::Served)),
+                ended: Some((moment, RequestAttemptOutcome::Served)),
                 ..attempt(transcript, vec![call], CommandKind::Subscribe)
             });
         }
@@ -115,35 +117,39 @@ pub(super) fn attempts(transcript: &Transcript) -> Vec<Attempt<'_>> {
     attempts
 }
 
-fn attempt(transcript: &Transcript, calls: Vec<CallId>, kind: CommandKind) -> Attempt<'_> {
+fn attempt(
+    transcript: &SessionTranscript,
+    calls: Vec<ExternalRequestId>,
+    kind: CommandKind,
+) -> RequestAttempt<'_> {
     let exchanges = || calls.iter().map(|call| transcript.exchange(*call));
     let first = transcript.exchange(calls[0]);
     let last = exchanges().next_back().unwrap_or(first);
     let connection = transcript.connection(first.connection);
     let mut outcomes =
-        exchanges().filter_map(|exchange| Some(AttemptOutcome::of(exchange.answer?.1)));
-    let trouble = outcomes.find(|outcome| *outcome != AttemptOutcome::Served);
-    let lost = |outcome| trouble.unwrap_or(AttemptOutcome::Failed(outcome));
+        exchanges().filter_map(|exchange| Some(RequestAttemptOutcome::of(exchange.answer?.1)));
+    let trouble = outcomes.find(|outcome| *outcome != RequestAttemptOutcome::Served);
+    let lost = |outcome| trouble.unwrap_or(RequestAttemptOutcome::Failed(outcome));
     let ended = match (last.answer, connection.closed) {
         // 8.0.0-rc1 executes the rest of a transaction after a redirect, which is usually nothing.
-        (Some((moment, Reply::Array(1..))), _) => Some((moment, AttemptOutcome::Served)),
+        (Some((moment, Reply::Array(1..))), _) => Some((moment, RequestAttemptOutcome::Served)),
         (Some((moment, reply)), _) if trouble.is_some() || reply != Reply::Queued => {
-            Some((moment, trouble.unwrap_or(AttemptOutcome::Served)))
+            Some((moment, trouble.unwrap_or(RequestAttemptOutcome::Served)))
         }
-        (_, Some((moment, ClosedBy::Server))) => Some(if connection.is_connected {
+        (_, Some((moment, ConnectionCloseCause::Server))) => Some(if connection.is_connected {
             (moment, lost(CommandOutcome::Disconnected))
         } else {
             (moment, lost(CommandOutcome::Unreachable))
         }),
         // Closing the connection is the usual way to end a blocking pop.
-        (None, Some((moment, ClosedBy::Client))) if !kind.is_blocking_pop() => {
+        (None, Some((moment, ConnectionCloseCause::Client))) if !kind.is_blocking_pop() => {
             Some((moment, lost(CommandOutcome::TimedOut)))
         }
-        (_, Some((_, ClosedBy::Client | ClosedBy::End)) | None) => None,
+        (_, Some((_, ConnectionCloseCause::Client | ConnectionCloseCause::End)) | None) => None,
     };
     let writes = exchanges().map(|exchange| exchange.writes.clone());
     let writes = writes.filter(|writes| !writes.is_empty());
-    Attempt {
+    RequestAttempt {
         connection: first.connection,
         kind,
         args: &exchanges().nth(1).unwrap_or(first).args,

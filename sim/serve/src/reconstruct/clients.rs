@@ -6,7 +6,7 @@ use rebound_sim::client::ClientId;
 
 use super::resends::LogicalCommand;
 use crate::resp::Arg;
-use crate::transcript::Transcript;
+use crate::transcript::SessionTranscript;
 
 /// The limit on distinct clients. Any further ones count as one.
 const MAX_CLIENTS: usize = 200;
@@ -20,7 +20,7 @@ const OTHERS: &str = "others";
 /// client whose command it resends, or else is named after its port. A connection without commands,
 /// such as one to a Sentinel, belongs to the only client, or to the only client with its library.
 pub(super) fn clients(
-    transcript: &Transcript,
+    transcript: &SessionTranscript,
     commands: &[LogicalCommand],
 ) -> (Vec<String>, Vec<ClientId>) {
     let conn_names = connection_names(transcript, commands);
@@ -66,7 +66,7 @@ fn intern_name<'a>(names: &mut Vec<&'a str>, name: &'a str) -> usize {
 }
 
 /// Returns a client name for each connection.
-fn connection_names(transcript: &Transcript, commands: &[LogicalCommand]) -> Vec<String> {
+fn connection_names(transcript: &SessionTranscript, commands: &[LogicalCommand]) -> Vec<String> {
     // Union-find over connections, with the first of each set as its root.
     let mut parents: Vec<usize> = (0..transcript.connections.len()).collect();
     let root = |parents: &mut [usize], mut conn: usize| {

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rebound_sim::client::{ReadResult, WriteRange};
-use rebound_sim::valkey::{CallId, CommandKind, Value, WriteId};
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, Value, WriteId};
 
 use super::resends::LogicalCommand;
-use crate::transcript::{Transcript, WireExchange};
+use crate::transcript::{RequestReplyExchange, SessionTranscript};
 
 /// A command in the form that those checks need.
 #[derive(Copy, Clone, Debug)]
@@ -25,7 +25,7 @@ pub(super) struct KeyOperation {
 /// order of issue. All other writes are numbered after them.
 #[derive(Debug)]
 pub(crate) struct KeyOperations {
-    operations: BTreeMap<CallId, KeyOperation>,
+    operations: BTreeMap<ExternalRequestId, KeyOperation>,
     /// The servers' ID of each operation's write.
     stored: Vec<Option<WriteId>>,
     /// The name of each key.
@@ -36,8 +36,8 @@ pub(crate) struct KeyOperations {
 
 /// A successful `GET`, `SET`, `DEL` or `INCR` without options.
 struct SimpleCommand<'a> {
-    call: CallId,
-    exchange: &'a WireExchange,
+    call: ExternalRequestId,
+    exchange: &'a RequestReplyExchange,
     key: u32,
     value: Option<WriteId>,
     write: Option<WriteId>,
@@ -51,7 +51,7 @@ impl KeyOperations {
         left_out: 0,
     };
 
-    pub(super) fn of(transcript: &Transcript, commands: &[LogicalCommand]) -> KeyOperations {
+    pub(super) fn of(transcript: &SessionTranscript, commands: &[LogicalCommand]) -> KeyOperations {
         let simple = commands.iter().filter_map(|command| {
             let call = command.last().calls[0];
             let exchange = transcript.exchange(call);
@@ -132,7 +132,7 @@ impl KeyOperations {
 }
 
 /// Returns the keys that something else has written, or that were both set and incremented.
-fn excluded_keys(transcript: &Transcript, simple: &[SimpleCommand]) -> BTreeSet<u32> {
+fn excluded_keys(transcript: &SessionTranscript, simple: &[SimpleCommand]) -> BTreeSet<u32> {
     let [set, counted] = [CommandKind::Set, CommandKind::Incr].map(|kind| {
         let own = simple.iter().filter(|it| it.exchange.kind == kind);
         own.map(|it| it.key).collect::<BTreeSet<u32>>()

@@ -16,25 +16,25 @@ use rebound_sim::client::{
     WrittenKeys,
 };
 use rebound_sim::scenario::external_clients::{ClientExit, ExternalClient};
-use rebound_sim::valkey::{AddressBook, CallId, CommandKind, Tag, WriteId};
+use rebound_sim::valkey::{AddressBook, CommandKind, ExternalRequestId, RequestTag, WriteId};
 
-use self::attempts::AttemptOutcome;
+use self::attempts::RequestAttemptOutcome;
 use self::history::KeyOperations;
 use self::resends::{LogicalCommand, MAX_RESEND_DELAY, follows};
-use crate::step::EndReason;
-use crate::transcript::{InputMoment, SubscriptionEvent, Transcript};
+use crate::step::SessionEndReason;
+use crate::transcript::{BridgeInputEvent, SessionTranscript, SubscriptionEvent};
 
 /// The clients and commands inferred from a transcript.
 #[derive(Debug)]
-pub(crate) struct Reconstruction {
+pub(crate) struct ReconstructedCommands {
     pub guests: Vec<ExternalClient>,
     pub history: KeyOperations,
     /// The client of each connection.
     owners: Vec<ClientId>,
-    tags: BTreeMap<CallId, Tag>,
+    tags: BTreeMap<ExternalRequestId, RequestTag>,
     /// Sorted by moment.
-    pub events: Vec<(InputMoment, ClientId, ClientEvent)>,
-    pub repeats: BTreeMap<CallId, RepeatedWrite>,
+    pub events: Vec<(BridgeInputEvent, ClientId, ClientEvent)>,
+    pub repeats: BTreeMap<ExternalRequestId, RepeatedWrite>,
     pub departures: Vec<ClientExit>,
     /// The digest of the replies in the transcript, which the second pass must reproduce.
     pub digest: Option<String>,
@@ -49,9 +49,9 @@ pub(crate) struct RepeatedWrite {
     pub known_as: WriteId,
 }
 
-impl Reconstruction {
+impl ReconstructedCommands {
     /// The value for the first pass: all connections belong to one client, which has no commands.
-    pub(crate) const NONE: Reconstruction = Reconstruction {
+    pub(crate) const NONE: ReconstructedCommands = ReconstructedCommands {
         guests: Vec::new(),
         history: KeyOperations::EMPTY,
         owners: Vec::new(),
@@ -62,7 +62,7 @@ impl Reconstruction {
         digest: None,
     };
 
-    pub(crate) fn of(transcript: &Transcript, digest: String) -> Reconstruction {
+    pub(crate) fn of(transcript: &SessionTranscript, digest: String) -> ReconstructedCommands {
         let attempts = attempts::attempts(transcript);
         let commands = resends::commands(transcript, &attempts);
         let (names, owners) = clients::clients(transcript, &commands);
@@ -86,13 +86,13 @@ impl Reconstruction {
                 name,
                 readonly: readers.contains(&id),
             });
-        let mut known = Reconstruction {
+        let mut known = ReconstructedCommands {
             guests: guests.collect(),
             history: KeyOperations::of(transcript, &commands),
             owners,
             departures,
             digest: Some(digest),
-            ..Reconstruction::NONE
+            ..ReconstructedCommands::NONE
         };
         let mut own: BTreeMap<ClientId, Vec<&LogicalCommand>> = BTreeMap::new();
         for command in &commands {
@@ -118,8 +118,8 @@ impl Reconstruction {
             .unwrap_or(ClientId(0))
     }
 
-    pub(crate) fn tag(&self, call: CallId) -> Tag {
-        self.tags.get(&call).copied().unwrap_or(Tag::own(0))
+    pub(crate) fn tag(&self, call: ExternalRequestId) -> RequestTag {
+        self.tags.get(&call).copied().unwrap_or(RequestTag::own(0))
     }
 
     /// Returns the events of the moment with this number.
@@ -135,10 +135,10 @@ impl Reconstruction {
 
     fn add_command(
         &mut self,
-        transcript: &Transcript,
+        transcript: &SessionTranscript,
         (client, number): (ClientId, u32),
         command: &LogicalCommand,
-        last_issue: InputMoment,
+        last_issue: BridgeInputEvent,
     ) {
         let (last, issued) = (command.last(), command.attempts[0].begun);
         let (kind, operation) = (last.kind, self.history.operation(command));
@@ -149,7 +149,7 @@ impl Reconstruction {
         }
         let calls = command.attempts.iter().flat_map(|attempt| &attempt.calls);
         self.tags
-            .extend(calls.map(|call| (*call, Tag::command(number))));
+            .extend(calls.map(|call| (*call, RequestTag::command(number))));
         let event = ClientEvent::Issued {
             command: number,
             kind,
@@ -186,9 +186,9 @@ impl Reconstruction {
             command: number,
             kind,
             outcome: match outcome {
-                AttemptOutcome::Served => CommandOutcome::Served,
-                AttemptOutcome::Redirected(_) => CommandOutcome::Redirect,
-                AttemptOutcome::Failed(outcome) => outcome,
+                RequestAttemptOutcome::Served => CommandOutcome::Served,
+                RequestAttemptOutcome::Redirected(_) => CommandOutcome::Redirect,
+                RequestAttemptOutcome::Failed(outcome) => outcome,
             },
             hops,
             bounces,
@@ -204,14 +204,14 @@ impl Reconstruction {
     /// Adds an event for each redirect that was followed. Returns the numbers of hops and bounces.
     fn add_hops(
         &mut self,
-        transcript: &Transcript,
+        transcript: &SessionTranscript,
         (client, number): (ClientId, u32),
         command: &LogicalCommand,
     ) -> (u32, u32) {
         let (mut hops, mut bounces, mut redirected_by) = (0, 0, BTreeSet::new());
         for pair in command.attempts.windows(2) {
             let [from, to] = [0, 1].map(|n| transcript.connection(pair[n].connection).node);
-            if let (Some((moment, AttemptOutcome::Redirected(redirect))), Some(from)) =
+            if let (Some((moment, RequestAttemptOutcome::Redirected(redirect))), Some(from)) =
                 (pair[0].ended, from)
                 && follows(transcript, pair[1], redirect)
             {
@@ -238,11 +238,11 @@ impl Reconstruction {
     /// Records the attempts of a command that executed it again.
     fn add_repeats(
         &mut self,
-        transcript: &Transcript,
+        transcript: &SessionTranscript,
         command: &LogicalCommand,
         known_as: WriteId,
     ) {
-        let args = |calls: &[CallId]| -> Vec<_> {
+        let args = |calls: &[ExternalRequestId]| -> Vec<_> {
             calls
                 .iter()
                 .map(|call| &transcript.exchange(*call).args)
@@ -254,7 +254,7 @@ impl Reconstruction {
             .filter(|attempt| args(&attempt.calls) == args(&command.last().calls));
         let mut earlier = Vec::new();
         for attempt in certain {
-            let wrote = |call: &&CallId| !transcript.exchange(**call).writes.is_empty();
+            let wrote = |call: &&ExternalRequestId| !transcript.exchange(**call).writes.is_empty();
             if let Some(call) = attempt.calls.iter().find(wrote) {
                 if !earlier.is_empty() {
                     let earlier = earlier.clone();
@@ -266,7 +266,7 @@ impl Reconstruction {
         }
     }
 
-    fn add_subscriptions(&mut self, transcript: &Transcript) {
+    fn add_subscriptions(&mut self, transcript: &SessionTranscript) {
         let mut joined_later = BTreeSet::new();
         for &(moment, conn, what) in transcript.subscriptions.iter().rev() {
             let client = self.owner(conn);
@@ -293,10 +293,10 @@ impl Reconstruction {
 /// Returns true if a command failed so shortly before the session ended that its client may have
 /// been about to resend it. It then counts as unfinished instead of failed.
 fn is_cut_off(
-    transcript: &Transcript,
+    transcript: &SessionTranscript,
     command: &LogicalCommand,
     hops: u32,
-    last_issue: InputMoment,
+    last_issue: BridgeInputEvent,
 ) -> bool {
     let (Some((first, _)), Some((last, outcome))) =
         (command.attempts[0].ended, command.last().ended)
@@ -310,7 +310,7 @@ fn is_cut_off(
     } else {
         Duration::millis(10)
     };
-    outcome != AttemptOutcome::Served
-        && transcript.end != Some(EndReason::Left)
+    outcome != RequestAttemptOutcome::Served
+        && transcript.end != Some(SessionEndReason::Left)
         && transcript.latest.at.since(failed.at) < grace
 }

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{AddressBook, CommandKind, Redirect};
 
-use super::attempts::{Attempt, AttemptOutcome};
+use super::attempts::{RequestAttempt, RequestAttemptOutcome};
 use crate::resp::Arg;
-use crate::transcript::Transcript;
+use crate::transcript::SessionTranscript;
 
 /// The longest expected wait before a resend. valkey-swift waits 1.28 s.
 pub(super) const MAX_RESEND_DELAY: Duration = Duration::secs(2);
@@ -22,14 +22,14 @@ const MAX_CANDIDATES: usize = 1_000;
 #[derive(Debug)]
 pub(super) struct LogicalCommand<'a> {
     /// In order, and at least one. All but the last have failed.
-    pub attempts: Vec<&'a Attempt<'a>>,
+    pub attempts: Vec<&'a RequestAttempt<'a>>,
     /// True if the client repeats commands of this kind verbatim, as with `INCR visits` in a loop.
     /// A second attempt may then have been a new command.
     pub is_repetitive: bool,
 }
 
 impl<'a> LogicalCommand<'a> {
-    pub(super) fn last(&self) -> &'a Attempt<'a> {
+    pub(super) fn last(&self) -> &'a RequestAttempt<'a> {
         self.attempts[self.attempts.len() - 1]
     }
 }
@@ -40,16 +40,16 @@ type RequestSignature<'a> = (Option<&'a Arg>, CommandKind, &'a [Arg]);
 
 /// Returns the commands in order of issue.
 pub(super) fn commands<'a>(
-    transcript: &'a Transcript,
-    attempts: &'a [Attempt<'a>],
+    transcript: &'a SessionTranscript,
+    attempts: &'a [RequestAttempt<'a>],
 ) -> Vec<LogicalCommand<'a>> {
-    let label = |attempt: &Attempt| transcript.connection(attempt.connection).client.label();
-    let signature = |attempt: &Attempt<'a>| (label(attempt), attempt.kind, attempt.args);
-    let sender = |attempt: &Attempt| label(attempt).ok_or(attempt.connection);
+    let label = |attempt: &RequestAttempt| transcript.connection(attempt.connection).client.label();
+    let signature = |attempt: &RequestAttempt<'a>| (label(attempt), attempt.kind, attempt.args);
+    let sender = |attempt: &RequestAttempt| label(attempt).ok_or(attempt.connection);
     let repetitive_kinds = repetitive_kinds(attempts, signature);
     let mut previous = BTreeMap::new();
     let overlapping = attempts.iter().filter(|attempt| {
-        let before: Option<&Attempt> = previous.insert(sender(attempt), attempt);
+        let before: Option<&RequestAttempt> = previous.insert(sender(attempt), attempt);
         before.is_some_and(|before| before.overlaps(attempt))
     });
     // A concurrent client may issue other commands without having given up on a failed one.
@@ -59,7 +59,7 @@ pub(super) fn commands<'a>(
     let mut last_issue = BTreeMap::new();
     for attempt in attempts {
         let is_repetitive = repetitive_kinds.contains(&(label(attempt), attempt.kind));
-        let is_resent = |earlier: &Attempt| {
+        let is_resent = |earlier: &RequestAttempt| {
             let Some((ended, outcome)) = earlier.ended.filter(|(ended, _)| *ended < attempt.begun)
             else {
                 return false;
@@ -68,7 +68,7 @@ pub(super) fn commands<'a>(
                 .get(&sender(earlier))
                 .is_some_and(|at| *at > ended);
             let is_prompt = attempt.begun.at.since(ended.at) <= MAX_RESEND_DELAY;
-            let followed = matches!(outcome, AttemptOutcome::Redirected(to)
+            let followed = matches!(outcome, RequestAttemptOutcome::Redirected(to)
                 if follows(transcript, attempt, to));
             !is_repetitive
                 || !went_on
@@ -100,12 +100,12 @@ pub(super) fn commands<'a>(
 
 /// Returns each client label and kind of command that is repeated verbatim without a failure.
 fn repetitive_kinds<'a>(
-    attempts: &[Attempt<'a>],
-    signature: impl Fn(&Attempt<'a>) -> RequestSignature<'a>,
+    attempts: &[RequestAttempt<'a>],
+    signature: impl Fn(&RequestAttempt<'a>) -> RequestSignature<'a>,
 ) -> BTreeSet<(Option<&'a Arg>, CommandKind)> {
     let mut previous = BTreeMap::new();
     let anew = attempts.iter().filter(|attempt| {
-        let before: Option<&Attempt> = previous.insert(signature(attempt), attempt);
+        let before: Option<&RequestAttempt> = previous.insert(signature(attempt), attempt);
         before.is_some_and(|before| !before.has_failed() || before.overlaps(attempt))
     });
     anew.map(&signature)
@@ -114,7 +114,11 @@ fn repetitive_kinds<'a>(
 }
 
 /// Returns true if an attempt goes to a redirect's target.
-pub(super) fn follows(transcript: &Transcript, attempt: &Attempt, redirect: Redirect) -> bool {
+pub(super) fn follows(
+    transcript: &SessionTranscript,
+    attempt: &RequestAttempt,
+    redirect: Redirect,
+) -> bool {
     let connection = transcript.connection(attempt.connection);
     connection.client.address == redirect.to
         || connection.node.map(AddressBook::of) == Some(redirect.to)

@@ -15,7 +15,7 @@ pub(crate) enum Protocol {
 
 /// A reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Frame {
+pub(crate) enum RespFrame {
     Status(&'static str),
     /// The text without the leading `-`.
     Error(String),
@@ -25,72 +25,77 @@ pub(crate) enum Frame {
     Verbatim(String),
     Null,
     NullArray,
-    Array(Vec<Frame>),
-    Set(Vec<Frame>),
-    Map(Vec<(&'static str, Frame)>),
-    Push(Vec<Frame>),
+    Array(Vec<RespFrame>),
+    Set(Vec<RespFrame>),
+    Map(Vec<(&'static str, RespFrame)>),
+    Push(Vec<RespFrame>),
     /// Consecutive replies. `SUBSCRIBE` has one for each channel.
-    Several(Vec<Frame>),
+    Several(Vec<RespFrame>),
 }
 
-impl Frame {
-    pub(crate) const OK: Frame = Frame::Status("OK");
+impl RespFrame {
+    pub(crate) const OK: RespFrame = RespFrame::Status("OK");
 
     /// Creates a bulk string.
-    pub(crate) fn text(text: impl Display) -> Frame {
-        Frame::Bulk(Arg::new(text.to_string()))
+    pub(crate) fn text(text: impl Display) -> RespFrame {
+        RespFrame::Bulk(Arg::new(text.to_string()))
     }
 
     /// Creates an integer, saturating at `i64::MAX`.
-    pub(crate) fn number(number: impl TryInto<i64>) -> Frame {
-        Frame::Integer(number.try_into().unwrap_or(i64::MAX))
+    pub(crate) fn number(number: impl TryInto<i64>) -> RespFrame {
+        RespFrame::Integer(number.try_into().unwrap_or(i64::MAX))
     }
 
-    pub(crate) fn array(items: impl IntoIterator<Item = Frame>) -> Frame {
-        Frame::Array(items.into_iter().collect())
+    pub(crate) fn array(items: impl IntoIterator<Item = RespFrame>) -> RespFrame {
+        RespFrame::Array(items.into_iter().collect())
     }
 
     /// Returns the approximate size in bytes, in memory or on the wire.
     pub(crate) fn size(&self) -> usize {
         let inside = match self {
-            Frame::Status(_) | Frame::Integer(_) | Frame::Null | Frame::NullArray => 0,
-            Frame::Error(text) | Frame::Verbatim(text) => text.len(),
-            Frame::Bulk(arg) => arg.len(),
-            Frame::Array(items)
-            | Frame::Set(items)
-            | Frame::Push(items)
-            | Frame::Several(items) => items.iter().map(Frame::size).sum(),
-            Frame::Map(pairs) => pairs.iter().map(|(_, value)| value.size()).sum(),
+            RespFrame::Status(_)
+            | RespFrame::Integer(_)
+            | RespFrame::Null
+            | RespFrame::NullArray => 0,
+            RespFrame::Error(text) | RespFrame::Verbatim(text) => text.len(),
+            RespFrame::Bulk(arg) => arg.len(),
+            RespFrame::Array(items)
+            | RespFrame::Set(items)
+            | RespFrame::Push(items)
+            | RespFrame::Several(items) => items.iter().map(RespFrame::size).sum(),
+            RespFrame::Map(pairs) => pairs.iter().map(|(_, value)| value.size()).sum(),
         };
-        size_of::<Frame>() + inside
+        size_of::<RespFrame>() + inside
     }
 
     /// Appends the encoded frame to `out`.
     pub(crate) fn encode(&self, protocol: Protocol, out: &mut Vec<u8>) {
-        let mut many = |sign: char, items: &[Frame]| {
+        let mut many = |sign: char, items: &[RespFrame]| {
             line(out, sign, items.len());
             items.iter().for_each(|item| item.encode(protocol, out));
         };
         match (self, protocol) {
-            (Frame::Array(items), _)
-            | (Frame::Set(items) | Frame::Push(items), Protocol::Resp2) => {
+            (RespFrame::Array(items), _)
+            | (RespFrame::Set(items) | RespFrame::Push(items), Protocol::Resp2) => {
                 many('*', items);
             }
-            (Frame::Set(items), Protocol::Resp3) => many('~', items),
-            (Frame::Push(items), Protocol::Resp3) => many('>', items),
-            (Frame::Status(text), _) => line(out, '+', text),
-            (Frame::Error(text), _) => line(out, '-', text.replace(['\r', '\n'], " ")),
-            (Frame::Integer(number), _) => line(out, ':', number),
-            (Frame::Bulk(arg), _) => blob(out, '$', arg),
-            (Frame::Verbatim(text), Protocol::Resp2) => blob(out, '$', text.as_bytes()),
-            (Frame::Verbatim(text), Protocol::Resp3) => {
+            (RespFrame::Set(items), Protocol::Resp3) => many('~', items),
+            (RespFrame::Push(items), Protocol::Resp3) => many('>', items),
+            (RespFrame::Status(text), _) => line(out, '+', text),
+            (RespFrame::Error(text), _) => line(out, '-', text.replace(['\r', '\n'], " ")),
+            (RespFrame::Integer(number), _) => line(out, ':', number),
+            (RespFrame::Bulk(arg), _) => blob(out, '$', arg),
+            (RespFrame::Verbatim(text), Protocol::Resp2) => blob(out, '$', text.as_bytes()),
+            (RespFrame::Verbatim(text), Protocol::Resp3) => {
                 blob(out, '=', format!("txt:{text}").as_bytes());
             }
-            (Frame::Null, Protocol::Resp2) => line(out, '$', -1),
-            (Frame::NullArray, Protocol::Resp2) => line(out, '*', -1),
-            (Frame::Null | Frame::NullArray, Protocol::Resp3) => line(out, '_', ""),
-            (Frame::Several(items), _) => items.iter().for_each(|item| item.encode(protocol, out)),
-            (Frame::Map(pairs), _) => {
+            (RespFrame::Null, Protocol::Resp2) => line(out, '$', -1),
+            (RespFrame::NullArray, Protocol::Resp2) => line(out, '*', -1),
+            (RespFrame::Null | RespFrame::NullArray, Protocol::Resp3) => line(out, '_', ""),
+            (RespFrame::Several(items), _) => {
+                items.iter().for_each(|item| item.encode(protocol, out))
+            }
+            (RespFrame::Map(pairs), _) => {
                 match protocol {
                     Protocol::Resp2 => line(out, '*', 2 * pairs.len()),
                     Protocol::Resp3 => line(out, '%', pairs.len()),
@@ -106,23 +111,25 @@ impl Frame {
     /// Returns a short description for a story.
     pub(crate) fn summary(&self) -> String {
         match self {
-            Frame::Status(text) => format!("+{text}"),
-            Frame::Error(text) => format!("-{}", escape(text)),
-            Frame::Integer(number) => format!(":{number}"),
-            Frame::Bulk(arg) => format!("\"{arg}\""),
-            Frame::Verbatim(_) => "a text".to_owned(),
-            Frame::Null | Frame::NullArray => "nil".to_owned(),
-            Frame::Array(items) | Frame::Set(items) => format!("an array of {}", items.len()),
-            Frame::Map(pairs) => format!("a map of {}", pairs.len()),
-            Frame::Push(_) | Frame::Several(_) => "a confirmation".to_owned(),
+            RespFrame::Status(text) => format!("+{text}"),
+            RespFrame::Error(text) => format!("-{}", escape(text)),
+            RespFrame::Integer(number) => format!(":{number}"),
+            RespFrame::Bulk(arg) => format!("\"{arg}\""),
+            RespFrame::Verbatim(_) => "a text".to_owned(),
+            RespFrame::Null | RespFrame::NullArray => "nil".to_owned(),
+            RespFrame::Array(items) | RespFrame::Set(items) => {
+                format!("an array of {}", items.len())
+            }
+            RespFrame::Map(pairs) => format!("a map of {}", pairs.len()),
+            RespFrame::Push(_) | RespFrame::Several(_) => "a confirmation".to_owned(),
         }
     }
 }
 
 /// Converts to a bulk string or nil.
-impl From<Option<Arg>> for Frame {
-    fn from(value: Option<Arg>) -> Frame {
-        value.map_or(Frame::Null, Frame::Bulk)
+impl From<Option<Arg>> for RespFrame {
+    fn from(value: Option<Arg>) -> RespFrame {
+        value.map_or(RespFrame::Null, RespFrame::Bulk)
     }
 }
 

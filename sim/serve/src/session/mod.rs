@@ -13,11 +13,11 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, NoTrace, Record, Sink};
 use rebound_sim::valkey::{NodeId, Role, ServerEvent};
 
-use crate::bridge::{Bridge, RecordedSession, ReplayFrontend};
+use crate::bridge::{RealClientBridge, RecordedSession, ReplayFrontend};
 use crate::config::SessionConfig;
-use crate::reconstruct::Reconstruction;
-use crate::report::WireReport;
-use crate::step::{self, ClientAction, EndReason, SessionStep};
+use crate::reconstruct::ReconstructedCommands;
+use crate::report::WireTrafficReport;
+use crate::step::{self, ClientAction, SessionEndReason, SessionStep};
 
 /// The recorded steps of real clients, with their configuration.
 #[derive(Debug)]
@@ -25,7 +25,7 @@ pub struct Session {
     /// The scenario, behaviour and seed.
     pub setting: SessionConfig,
     pub(crate) steps: Vec<SessionStep>,
-    /// See [`Bridge::digest`].
+    /// See [`RealClientBridge::digest`].
     pub(crate) digest: String,
 }
 
@@ -47,7 +47,7 @@ impl Session {
             steps: &steps,
             received: vec![Vec::new(); opened.count()],
         };
-        let bridge = Bridge::run(&setting, replay, &mut NoTrace);
+        let bridge = RealClientBridge::run(&setting, replay, &mut NoTrace);
         let (digest, received) = (bridge.digest(), bridge.frontend.received);
         let session = Session {
             setting,
@@ -61,22 +61,22 @@ impl Session {
     /// wire statistics. Findings name `file` as the source to replay.
     ///
     /// Returns `None` if the servers' replies differ from the recorded ones.
-    pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireReport)> {
+    pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireTrafficReport)> {
         let (setting, steps) = (self.setting, self.steps);
         let mut last_promotion = LastPromotion::default();
-        let bridge = Bridge::run(&setting, ReplayFrontend::of(&steps), &mut last_promotion);
+        let bridge =
+            RealClientBridge::run(&setting, ReplayFrontend::of(&steps), &mut last_promotion);
         let transcript = (bridge.digest() == self.digest).then_some(bridge.transcript)?;
-        let reconstruction = Reconstruction::of(&transcript, self.digest);
-        let wire = WireReport::of(&setting, &transcript, &reconstruction);
+        let reconstruction = ReconstructedCommands::of(&transcript, self.digest);
+        let wire = WireTrafficReport::of(&setting, &transcript, &reconstruction);
         let left = reconstruction.departures.iter().map(|left| left.at).max();
         let cut_short = match transcript.end {
-            Some(EndReason::Full) => Some(format!(
+            Some(SessionEndReason::Full) => Some(format!(
                 "requests and values took more than {} bytes, a third of budget.max_memory",
                 setting.memory_limit()
             )),
-            Some(EndReason::Over | EndReason::Left | EndReason::Stopped) | None => {
-                last_promotion.describe_missed(&setting.plan, left.unwrap_or_default())
-            }
+            Some(SessionEndReason::Over | SessionEndReason::Left | SessionEndReason::Stopped)
+            | None => last_promotion.describe_missed(&setting.plan, left.unwrap_or_default()),
         };
         let guests = reconstruction.guests.clone();
         let channels = transcript.store.channels();
@@ -102,7 +102,8 @@ impl Session {
     /// [`Session::judge`] succeeds. Returns whether they differ from the recorded replies.
     pub fn accept_current_replies(&mut self) -> bool {
         let steps = ReplayFrontend::of(&self.steps);
-        let digest = Bridge::run(&self.setting, steps, &mut LastPromotion::default()).digest();
+        let digest =
+            RealClientBridge::run(&self.setting, steps, &mut LastPromotion::default()).digest();
         let differ = digest != self.digest;
         self.digest = digest;
         differ

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use rebound_serve::{
-    ClientAction, EndReason, RequestReader, Session, SessionConfig, SessionStep, WireReport,
+    ClientAction, RequestReader, Session, SessionConfig, SessionEndReason, SessionStep,
+    WireTrafficReport,
 };
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use serde_json::{Value, json};
 
 /// The steps so far. Listeners have ports from 6379 up, and connections from 50000 up.
@@ -79,7 +80,7 @@ impl Script {
     /// Ends the session if necessary, and returns it with the bytes that each connection received.
     pub fn play(&mut self) -> (Session, Vec<Vec<u8>>) {
         self.at(self.now_ms + 5)
-            .act(ClientAction::End(EndReason::Left));
+            .act(ClientAction::End(SessionEndReason::Left));
         Session::play(self.setting.clone(), self.steps.clone()).expect("steps in order")
     }
 
@@ -90,13 +91,13 @@ impl Script {
         lines.join(" ")
     }
 
-    pub fn judge(&mut self) -> (RunReport, WireReport) {
+    pub fn judge(&mut self) -> (RunReport, WireTrafficReport) {
         let (plan, wire) = self
             .play()
             .0
             .judge("session.json")
             .expect("the same replies");
-        let run = Runner::new(plan, self.setting.behaviour).run(1, &mut NoTrace);
+        let run = ScenarioRunner::new(plan, self.setting.behaviour).run(1, &mut NoTrace);
         (run, wire)
     }
 }

@@ -1,14 +1,14 @@
 //! Commands that Sentinel serves to other Sentinels and to clients (`sentinelCommand`, 8.0.1).
 
-use super::interface::{Context, Effect, PeerSlot};
+use super::interface::{Context, Effect, IncomingConnSlot};
 use super::{EVENTS, InstanceId, Sentinel, SentinelEvent, SentinelQuery, SentinelReply};
-use crate::valkey::{Command, ConnSlot, ErrorKind, Reply, Request, Tag};
+use crate::valkey::{Command, ConnSlot, ErrorKind, Reply, Request, RequestTag};
 
 impl Sentinel {
     /// Handles a request on an incoming connection.
     pub(super) fn handle_request(
         &mut self,
-        peer: PeerSlot,
+        peer: IncomingConnSlot,
         request: Request,
         ctx: &mut Context<'_>,
     ) {
@@ -61,7 +61,7 @@ impl Sentinel {
     }
 
     /// Subscribes a connection to Sentinel's events, or unsubscribes it.
-    pub fn set_subscriber(&mut self, peer: PeerSlot, subscriber: bool) {
+    pub fn set_subscriber(&mut self, peer: IncomingConnSlot, subscriber: bool) {
         self.subscribers.remove(ConnSlot(peer.0));
         if subscriber {
             self.subscribers.add(ConnSlot(peer.0), EVENTS);
@@ -80,8 +80,11 @@ impl Sentinel {
                 self.epoch
             },
         });
-        let peers = self.subscribers.of(EVENTS).map(|slot| PeerSlot(slot.0));
+        let peers = self
+            .subscribers
+            .of(EVENTS)
+            .map(|slot| IncomingConnSlot(slot.0));
         ctx.effects
-            .extend(peers.map(|peer| Effect::Answer(peer, Tag::PUSHED, event)));
+            .extend(peers.map(|peer| Effect::Answer(peer, RequestTag::PUSHED, event)));
     }
 }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::instance::{Instance, Reconf};
+use super::instance::{MonitoredInstance, ReplicaReconfState};
 use super::interface::Context;
 use super::{InstanceId, Sentinel, SentinelEvent, elapsed_exceeds};
 use crate::valkey::NodeId;
@@ -290,7 +290,7 @@ impl Sentinel {
     }
 
     /// Returns whether `instance` is a replica that must be pointed to the promoted one.
-    fn needs_reconf(&self, instance: &Instance) -> bool {
+    fn needs_reconf(&self, instance: &MonitoredInstance) -> bool {
         let primary = InstanceId::Node(self.primary);
         let id = instance.id;
         !instance.is_sentinel() && id != primary && !self.failover.has_selected(id)
@@ -302,7 +302,12 @@ impl Sentinel {
         let Some(promoted) = self.failover.promoted else {
             return;
         };
-        let busy = |reconf| matches!(reconf, Reconf::Sent(_) | Reconf::InProgress);
+        let busy = |reconf| {
+            matches!(
+                reconf,
+                ReplicaReconfState::Sent(_) | ReplicaReconfState::InProgress
+            )
+        };
         let in_progress = self.instances.iter().filter(|each| busy(each.reconf));
         let mut in_progress = in_progress.count() as u32;
         for position in 0..self.order.len() {
@@ -312,13 +317,13 @@ impl Sentinel {
             let index = self.order[position];
             let instance = &self.instances[index];
             let (id, reconf) = (instance.id, instance.reconf);
-            if !self.needs_reconf(instance) || reconf == Reconf::Done {
+            if !self.needs_reconf(instance) || reconf == ReplicaReconfState::Done {
                 continue;
             }
-            if let Reconf::Sent(at) = reconf
+            if let ReplicaReconfState::Sent(at) = reconf
                 && elapsed_exceeds(ctx.now, at, self.config.timers.replica_reconf_timeout)
             {
-                self.instances[index].reconf = Reconf::Done;
+                self.instances[index].reconf = ReplicaReconfState::Done;
                 self.emit(SentinelEvent::ReconfSentTimeout, id, ctx);
             }
             let instance = &self.instances[index];
@@ -326,7 +331,7 @@ impl Sentinel {
                 continue;
             }
             if self.send_replica_of(index, Some(promoted), ctx) {
-                self.instances[index].reconf = Reconf::Sent(ctx.now);
+                self.instances[index].reconf = ReplicaReconfState::Sent(ctx.now);
                 self.emit(SentinelEvent::ReconfSent, id, ctx);
                 in_progress += 1;
             }
@@ -342,7 +347,7 @@ impl Sentinel {
             return;
         }
         let mut others = self.instances.iter().filter(|each| self.needs_reconf(each));
-        let missing = others.any(|each| !each.down && each.reconf != Reconf::Done);
+        let missing = others.any(|each| !each.down && each.reconf != ReplicaReconfState::Done);
         let late = elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout);
         let primary = InstanceId::Node(self.primary);
         if late {
@@ -356,12 +361,15 @@ impl Sentinel {
             for index in 0..self.instances.len() {
                 let instance = &self.instances[index];
                 let id = instance.id;
-                let sent = matches!(instance.reconf, Reconf::Sent(_) | Reconf::Done);
+                let sent = matches!(
+                    instance.reconf,
+                    ReplicaReconfState::Sent(_) | ReplicaReconfState::Done
+                );
                 if !self.needs_reconf(instance) || sent || !instance.is_connected() {
                     continue;
                 }
                 if self.send_replica_of(index, Some(promoted), ctx) {
-                    self.instances[index].reconf = Reconf::Sent(ctx.now);
+                    self.instances[index].reconf = ReplicaReconfState::Sent(ctx.now);
                     self.emit(SentinelEvent::ReconfSentBestEffort, id, ctx);
                 }
             }

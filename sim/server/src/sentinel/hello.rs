@@ -1,6 +1,6 @@
 //! Hello messages, by which Sentinels discover each other and learn of a new primary.
 
-use super::instance::Instance;
+use super::instance::MonitoredInstance;
 use super::interface::Context;
 use super::monitor::RequestKind;
 use super::{Hello, InstanceId, Sentinel, SentinelEvent, role_of};
@@ -58,7 +58,7 @@ impl Sentinel {
         met: SentinelEvent,
         ctx: &mut Context<'_>,
     ) {
-        let mut instance = Instance::new(id);
+        let mut instance = MonitoredInstance::new(id);
         instance.reinit(role_of(id, self.primary), ctx.now);
         self.insert_at_random(self.instances.len(), ctx);
         self.instances.push(instance);

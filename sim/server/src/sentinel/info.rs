@@ -1,7 +1,7 @@
 //! Sentinel's handling of INFO replies (`sentinelRefreshInstanceInfo`, 8.0.1 and 9.0.5).
 
 use super::failover::FailoverMode;
-use super::instance::Reconf;
+use super::instance::ReplicaReconfState;
 use super::interface::{Context, Effect};
 use super::{InstanceId, Sentinel, SentinelEvent, elapsed_exceeds};
 use crate::valkey::{AddressBook, FailoverState, LinkState, Reply, Role};
@@ -144,13 +144,13 @@ impl Sentinel {
         let target = self.failover.promoted.map(AddressBook::of);
         let instance = &mut self.instances[index];
         let id = instance.id;
-        if matches!(instance.reconf, Reconf::Sent(_)) && instance.follows == target {
-            instance.reconf = Reconf::InProgress;
+        if matches!(instance.reconf, ReplicaReconfState::Sent(_)) && instance.follows == target {
+            instance.reconf = ReplicaReconfState::InProgress;
             self.emit(SentinelEvent::ReconfInProgress, id, ctx);
         }
         let instance = &mut self.instances[index];
-        if instance.reconf == Reconf::InProgress && link == LinkState::Up {
-            instance.reconf = Reconf::Done;
+        if instance.reconf == ReplicaReconfState::InProgress && link == LinkState::Up {
+            instance.reconf = ReplicaReconfState::Done;
             self.emit(SentinelEvent::ReconfDone, id, ctx);
         }
     }

@@ -29,7 +29,7 @@ impl InstanceLink {
 
 /// A replica's progress in switching to the new primary (`SRI_RECONF_…`).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Reconf {
+pub(super) enum ReplicaReconfState {
     /// No `REPLICAOF` has been sent.
     #[default]
     No,
@@ -43,7 +43,7 @@ pub(super) enum Reconf {
 
 /// A monitored node or a peer Sentinel.
 #[derive(Debug)]
-pub(super) struct Instance {
+pub(super) struct MonitoredInstance {
     pub(super) id: InstanceId,
     pub(super) commands: InstanceLink,
     /// Always closed for a Sentinel.
@@ -95,14 +95,14 @@ pub(super) struct Instance {
     /// `SRI_S_DOWN`, and the time when it was last set (`s_down_since_time`).
     pub(super) down: bool,
     pub(super) down_at: Option<Time>,
-    pub(super) reconf: Reconf,
+    pub(super) reconf: ReplicaReconfState,
     /// A peer's vote and its report on the primary.
     pub(super) vote_state: VoteState,
 }
 
-impl Instance {
-    pub(super) fn new(id: InstanceId) -> Instance {
-        Instance {
+impl MonitoredInstance {
+    pub(super) fn new(id: InstanceId) -> MonitoredInstance {
+        MonitoredInstance {
             id,
             commands: InstanceLink::Closed,
             subscription: InstanceLink::Closed,
@@ -131,7 +131,7 @@ impl Instance {
             failing_over_since: Time::ZERO,
             down: false,
             down_at: None,
-            reconf: Reconf::No,
+            reconf: ReplicaReconfState::No,
             vote_state: VoteState::default(),
         }
     }
@@ -139,7 +139,7 @@ impl Instance {
     /// Resets the instance as newly discovered (`createSentinelValkeyInstance`,
     /// `createInstanceLink`). If it never replies, it is down after `down-after`.
     pub(super) fn reinit(&mut self, role: Role, now: Time) {
-        *self = Instance {
+        *self = MonitoredInstance {
             ping_since: Some(now),
             pong_at: now,
             available_at: now,
@@ -152,7 +152,7 @@ impl Instance {
                 answered_at: now,
                 ..VoteState::default()
             },
-            ..Instance::new(self.id)
+            ..MonitoredInstance::new(self.id)
         };
     }
 

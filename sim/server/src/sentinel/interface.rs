@@ -2,8 +2,8 @@
 
 use super::failover::FailoverMode;
 use super::{HelloLog, InstanceId, SentinelEvent, SentinelId};
-use crate::valkey::{InfoFieldsLog, NodeId, Reply, Request, Tag};
-use rebound_engine::{Chooser, Duration, StreamId, Time};
+use crate::valkey::{InfoFieldsLog, NodeId, Reply, Request, RequestTag};
+use rebound_engine::{Duration, RandomChooser, StreamId, Time};
 
 /// An outgoing connection (`instanceLink`). Sentinel opens a command connection to every instance,
 /// and a subscription to every node.
@@ -43,7 +43,7 @@ impl ConnSlot {
 
 /// An incoming connection, numbered by the driver.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct PeerSlot(pub u32);
+pub struct IncomingConnSlot(pub u32);
 
 /// An operator command for Sentinel.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -68,11 +68,11 @@ pub enum Input {
     /// A connection attempt failed, or a connection closed. The slot is free again.
     Disconnected(ConnSlot),
     /// A reply with its request's tag, or a message on the subscription.
-    Reply(ConnSlot, Tag, Reply),
+    Reply(ConnSlot, RequestTag, Reply),
     /// A request from another Sentinel or a client.
-    Request(PeerSlot, Request),
+    Request(IncomingConnSlot, Request),
     /// The peer closed an incoming connection. The slot is free again.
-    Left(PeerSlot),
+    Left(IncomingConnSlot),
 }
 
 /// An action that Sentinel asks its driver to perform.
@@ -85,7 +85,7 @@ pub enum Effect {
     /// Close a connection, whether it is open or still being opened.
     Close(ConnSlot),
     /// Reply on an incoming connection.
-    Answer(PeerSlot, Tag, Reply),
+    Answer(IncomingConnSlot, RequestTag, Reply),
     /// Deliver [`Input::Wake`] at this time. This replaces any earlier wake-up.
     WakeAt(Time),
     /// Write the configuration file, which takes this long. The other effects follow the write.
@@ -108,7 +108,7 @@ pub struct Context<'a> {
     /// The current virtual time.
     pub now: Time,
     /// The source of random choices, used with the streams below.
-    pub chooser: &'a mut Chooser,
+    pub chooser: &'a mut RandomChooser,
     /// The random stream for tick times.
     pub tick_stream: StreamId,
     /// The random stream that desynchronises failover start times.

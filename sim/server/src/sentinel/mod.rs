@@ -26,7 +26,7 @@ pub use crate::valkey::sentinel_messages::{
     SentinelReply, Vote,
 };
 pub use failover::FailoverMode;
-pub use interface::{ConnSlot, Context, Effect, Input, PeerSlot, SentinelCommand};
+pub use interface::{ConnSlot, Context, Effect, IncomingConnSlot, Input, SentinelCommand};
 pub use release::SentinelRelease;
 pub use report::{InstanceInfo, SentinelInfo};
 pub use timers::SentinelTimers;
@@ -36,7 +36,7 @@ pub use crate::compat::sentinel::*;
 
 use self::election::VoteState;
 use self::failover::FailoverProgress;
-use self::instance::Instance;
+use self::instance::MonitoredInstance;
 use crate::valkey::{ClientIndex, NodeId, Role};
 use rebound_engine::{DefaultChoice, Distribution, Duration, Time};
 
@@ -104,7 +104,7 @@ pub struct Sentinel {
     /// This Sentinel's own vote (`leader` and `leader_epoch`).
     vote: VoteState,
     /// The monitored nodes and the peer Sentinels.
-    instances: Vec<Instance>,
+    instances: Vec<MonitoredInstance>,
     /// Indices into `instances`, in the iteration order of Valkey's hash tables.
     order: Vec<usize>,
     /// `SRI_O_DOWN`: a quorum considers the primary down.
@@ -156,7 +156,7 @@ impl Sentinel {
         self.instances.clear();
         let all =
             std::iter::once(InstanceId::Node(self.configured)).chain(self.known.iter().copied());
-        self.instances.extend(all.map(Instance::new));
+        self.instances.extend(all.map(MonitoredInstance::new));
         self.clear_volatile_state();
     }
 
@@ -277,14 +277,14 @@ impl Sentinel {
     }
 
     /// Returns all other Sentinels that this one has ever discovered.
-    fn peers(&self) -> impl Iterator<Item = &Instance> {
+    fn peers(&self) -> impl Iterator<Item = &MonitoredInstance> {
         self.instances
             .iter()
             .filter(|instance| instance.is_sentinel())
     }
 
     /// Returns the known replicas.
-    fn replicas(&self) -> impl Iterator<Item = &Instance> {
+    fn replicas(&self) -> impl Iterator<Item = &MonitoredInstance> {
         let primary = InstanceId::Node(self.primary);
         self.instances
             .iter()

@@ -4,7 +4,7 @@
 use super::instance::InstanceLink;
 use super::interface::{ConnSlot, Context, Effect};
 use super::{HELLO, HZ, InstanceId, MAX_PENDING, Sentinel, SentinelEvent, elapsed_exceeds};
-use crate::valkey::{Command, ErrorKind, Reply, Request, Role, Tag};
+use crate::valkey::{Command, ErrorKind, Reply, Request, RequestTag, Role};
 use rebound_engine::{Duration, Time};
 
 /// The kind of a request, carried in its tag to route the reply.
@@ -20,8 +20,8 @@ pub(super) enum RequestKind {
 }
 
 impl RequestKind {
-    pub(super) const fn tag(self) -> Tag {
-        Tag::own(self as u32)
+    pub(super) const fn tag(self) -> RequestTag {
+        RequestTag::own(self as u32)
     }
 }
 
@@ -192,7 +192,7 @@ impl Sentinel {
     pub(super) fn handle_reply(
         &mut self,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         reply: Reply,
         ctx: &mut Context<'_>,
     ) {

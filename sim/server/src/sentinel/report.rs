@@ -1,7 +1,7 @@
 //! Sentinel's state as `SENTINEL MASTERS` and related commands report it to real clients
 //! (`addReplySentinelValkeyInstance`, 8.0.1).
 
-use super::instance::{Instance, Reconf};
+use super::instance::{MonitoredInstance, ReplicaReconfState};
 use super::{InstanceId, Sentinel, SentinelConfig, SentinelId};
 use crate::valkey::{Addr, NodeId, Role};
 use rebound_engine::{Duration, Time};
@@ -68,7 +68,7 @@ impl Sentinel {
         }
     }
 
-    fn instance_info(&self, instance: &Instance, now: Time) -> InstanceInfo {
+    fn instance_info(&self, instance: &MonitoredInstance, now: Time) -> InstanceInfo {
         let primary = instance.id == InstanceId::Node(self.primary);
         let flags = [
             ("s_down", instance.down),
@@ -83,9 +83,15 @@ impl Sentinel {
                 primary && self.failover.is_in_progress(),
             ),
             ("promoted", self.failover.has_selected(instance.id)),
-            ("reconf_sent", matches!(instance.reconf, Reconf::Sent(_))),
-            ("reconf_inprog", instance.reconf == Reconf::InProgress),
-            ("reconf_done", instance.reconf == Reconf::Done),
+            (
+                "reconf_sent",
+                matches!(instance.reconf, ReplicaReconfState::Sent(_)),
+            ),
+            (
+                "reconf_inprog",
+                instance.reconf == ReplicaReconfState::InProgress,
+            ),
+            ("reconf_done", instance.reconf == ReplicaReconfState::Done),
         ];
         let set = flags.into_iter().filter(|(_, set)| *set);
         InstanceInfo {

@@ -1,7 +1,7 @@
 //! Updates of Sentinel's instance table on `+switch-master` and `SENTINEL RESET`.
 
 use super::failover::FailoverProgress;
-use super::instance::Instance;
+use super::instance::MonitoredInstance;
 use super::interface::{ConnSlot, Context, Effect};
 use super::{InstanceId, Sentinel, SentinelEvent, role_of};
 use crate::valkey::NodeId;
@@ -23,7 +23,7 @@ impl Sentinel {
         if self.index_of(InstanceId::Node(primary)).is_none() {
             // After `SENTINEL RESET`, a peer's hello can name a node that is not in the table.
             self.instances
-                .push(Instance::new(InstanceId::Node(primary)));
+                .push(MonitoredInstance::new(InstanceId::Node(primary)));
         }
         let old = std::mem::replace(&mut self.primary, primary);
         self.log(SentinelEvent::SwitchPrimary, InstanceId::Node(primary), ctx);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::valkey::expires::Expires;
 use crate::valkey::hash_slot::NAMED_KEYS;
-use crate::valkey::{Elements, ReplOp, SlotRange, WriteId};
+use crate::valkey::{ReplOp, ReplyValuesRef, SlotRange, WriteId};
 use rebound_engine::memory;
 
 /// The value of a key.
@@ -25,7 +25,7 @@ pub enum Value {
 
 /// The result of applying a write.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Execution {
+pub enum WriteResult {
     /// The dataset did not contain the write, or the write is not a client's.
     First,
     /// The dataset already contained the write, because a client resent it.
@@ -35,21 +35,21 @@ pub enum Execution {
     },
 }
 
-/// The values of a run's `MGET` replies, indexed by [`Elements`]. They do not fit into a message.
+/// The values of a run's `MGET` replies, indexed by [`ReplyValuesRef`]. They do not fit into a message.
 #[derive(Clone, Debug, Default)]
-pub struct ElementLog(Vec<Value>);
+pub struct MgetValueTable(Vec<Value>);
 
-impl ElementLog {
+impl MgetValueTable {
     /// Removes all values and keeps the allocation.
     pub fn clear(&mut self) {
         self.0.clear();
     }
 
     /// Stores the values of a reply.
-    pub fn store(&mut self, values: impl Iterator<Item = Value>) -> Elements {
+    pub fn store(&mut self, values: impl Iterator<Item = Value>) -> ReplyValuesRef {
         let first = self.0.len();
         self.0.extend(values);
-        Elements {
+        ReplyValuesRef {
             first: first as u32,
             count: (self.0.len() - first) as u16,
         }
@@ -61,7 +61,7 @@ impl ElementLog {
     }
 
     /// Returns the values of a reply.
-    pub fn values(&self, elements: Elements) -> &[Value] {
+    pub fn values(&self, elements: ReplyValuesRef) -> &[Value] {
         &self.0[elements.first as usize..][..usize::from(elements.count)]
     }
 }
@@ -248,11 +248,11 @@ impl Dataset {
         pairs.map(|(own, theirs)| own & !theirs).collect()
     }
 
-    fn execution(&mut self, write: WriteId, changed: bool) -> Execution {
+    fn execution(&mut self, write: WriteId, changed: bool) -> WriteResult {
         if self.mark(write) {
-            Execution::Again { changed }
+            WriteResult::Again { changed }
         } else {
-            Execution::First
+            WriteResult::First
         }
     }
 
@@ -317,7 +317,7 @@ impl Dataset {
     /// # Errors
     /// Fails without a change if the key holds another type of value.
     #[inline]
-    pub fn apply(&mut self, op: ReplOp) -> Result<Execution, WrongType> {
+    pub fn apply(&mut self, op: ReplOp) -> Result<WriteResult, WrongType> {
         let execution = self.apply_to_keys(op)?;
         if self.by_key.is_some() {
             self.track_write_key(op);
@@ -338,7 +338,7 @@ impl Dataset {
     }
 
     #[inline]
-    fn apply_to_keys(&mut self, op: ReplOp) -> Result<Execution, WrongType> {
+    fn apply_to_keys(&mut self, op: ReplOp) -> Result<WriteResult, WrongType> {
         match op {
             ReplOp::Set(key, write) => {
                 let old = std::mem::replace(self.value_mut(key), Value::Text(write));
@@ -404,19 +404,19 @@ impl Dataset {
                 if self.get(key) != Value::Absent {
                     self.expires.set(key, at);
                 }
-                Ok(Execution::First)
+                Ok(WriteResult::First)
             }
             ReplOp::Expired(key) => {
                 self.remove(key);
-                Ok(Execution::First)
+                Ok(WriteResult::First)
             }
             ReplOp::ImportBegins(slots) => {
                 self.importing.push(slots);
-                Ok(Execution::First)
+                Ok(WriteResult::First)
             }
             ReplOp::ImportEnds(slots) => {
                 self.importing.retain(|importing| *importing != slots);
-                Ok(Execution::First)
+                Ok(WriteResult::First)
             }
             // The keys of an `Import` are in a snapshot, and `import` copies them.
             ReplOp::Import(..)
@@ -425,7 +425,7 @@ impl Dataset {
             | ReplOp::Publish(..)
             | ReplOp::HandOver(_)
             | ReplOp::HandOverOff
-            | ReplOp::TakeOver(_) => Ok(Execution::First),
+            | ReplOp::TakeOver(_) => Ok(WriteResult::First),
         }
     }
 
@@ -445,23 +445,23 @@ mod tests {
         let mut data = Dataset::default();
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(70))),
-            Ok(Execution::First)
+            Ok(WriteResult::First)
         );
         assert!(data.has(WriteId(70)) && !data.has(WriteId(71)) && !data.has(WriteId(6)));
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(70))),
-            Ok(Execution::Again { changed: false })
+            Ok(WriteResult::Again { changed: false })
         );
         assert_eq!(data.get(3), Value::Text(WriteId(70)));
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(71))),
-            Ok(Execution::First)
+            Ok(WriteResult::First)
         );
-        let again = Execution::Again { changed: true };
+        let again = WriteResult::Again { changed: true };
         assert_eq!(data.apply(ReplOp::Set(3, WriteId(70))), Ok(again));
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId::NONE)),
-            Ok(Execution::First)
+            Ok(WriteResult::First)
         );
     }
 
@@ -471,18 +471,21 @@ mod tests {
         for write in 0..3 {
             assert_eq!(
                 data.apply(ReplOp::LPush(1, WriteId(write))),
-                Ok(Execution::First)
+                Ok(WriteResult::First)
             );
         }
         assert_eq!(data.list_len(1), 3);
         for write in 3..6 {
             assert_eq!(
                 data.apply(ReplOp::LPop(1, WriteId(write))),
-                Ok(Execution::First)
+                Ok(WriteResult::First)
             );
         }
         assert_eq!(data.get(1), Value::Absent);
-        assert_eq!(data.apply(ReplOp::Set(1, WriteId(9))), Ok(Execution::First));
+        assert_eq!(
+            data.apply(ReplOp::Set(1, WriteId(9))),
+            Ok(WriteResult::First)
+        );
         assert_eq!(data.apply(ReplOp::LPush(1, WriteId(10))), Err(WrongType));
         assert_eq!(data.apply(ReplOp::Incr(1, WriteId(11))), Err(WrongType));
         assert!(!data.has(WriteId(10)));

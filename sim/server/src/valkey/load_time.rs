@@ -20,14 +20,14 @@ pub(super) struct LoadTime;
     deny_unknown_fields,
     expecting = "an object with \"size\" and \"rate\""
 )]
-struct SizeAndRate {
+struct DataSizeAndRate {
     /// The size in bytes.
     size: u64,
     /// The rate in bytes a second.
     rate: u64,
 }
 
-impl SizeAndRate {
+impl DataSizeAndRate {
     /// Returns the size divided by the rate, rounded up, or `None` if the rate is zero.
     fn duration(&self) -> Option<Duration> {
         const SECOND: u128 = 1_000_000_000;
@@ -58,7 +58,7 @@ pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Er
         }
 
         fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Duration, A::Error> {
-            let amount = SizeAndRate::deserialize(MapAccessDeserializer::new(map))?;
+            let amount = DataSizeAndRate::deserialize(MapAccessDeserializer::new(map))?;
             let duration = amount.duration();
             duration.ok_or_else(|| de::Error::custom("rate 0: expected at least one byte a second"))
         }
@@ -74,7 +74,7 @@ impl JsonSchema for LoadTime {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "description": "A save or load time: a duration, or a size and a rate.",
-            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<SizeAndRate>()]
+            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<DataSizeAndRate>()]
         })
     }
 }
@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn the_load_time_is_size_divided_by_rate() {
-        let duration = |size, rate| SizeAndRate { size, rate }.duration();
+        let duration = |size, rate| DataSizeAndRate { size, rate }.duration();
         assert_eq!(
             duration(12_000_000_000, 200_000_000),
             Some(Duration::secs(60))

@@ -27,7 +27,7 @@ mod topology;
 mod version;
 
 pub use address::{Addr, AddressBook, AddressEntry, NodeId};
-pub use data::{Dataset, ElementLog, Execution, Value};
+pub use data::{Dataset, MgetValueTable, Value, WriteResult};
 pub use dropped::{DropCause, DroppedWrites};
 pub use epoch::Epoch;
 pub use event::{
@@ -38,33 +38,35 @@ pub use hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
 pub use info_fields::{InfoFields, InfoFieldsId, InfoFieldsLog, NodeSet};
 pub use protocol::codec;
 pub use protocol::command::{
-    CallId, ClientType, ClusterFailover, Command, CommandKind, Flags, PauseKind, PeerAction,
-    SetSlot, Shutdown, UnblockReason, WriteEffect,
+    ClientType, ClusterFailover, Command, CommandKind, ExternalRequestId, Flags, PauseKind,
+    PeerAction, SetSlot, Shutdown, UnblockReason, WriteEffect,
 };
 pub use protocol::config::{Config, ConfigSetting, Parameter, Persistence};
 pub use protocol::error::ErrorKind;
 pub use protocol::message::{
-    BusKind, BusMessage, Elements, Encoding, FailoverState, LinkState, Message, PacketId,
-    ReplicationStatus, Reply, Request, Role, Tag, TopologyId, WriteId,
+    BusKind, BusMessage, Encoding, FailoverState, LinkState, Message, PacketId, ReplicationStatus,
+    Reply, ReplyValuesRef, Request, RequestTag, Role, TopologyId, WriteId,
 };
 pub use redirect::{Redirect, RedirectKind};
 pub use replication::{MessageId, Offset, ReplId, ReplOp, SnapshotId, StreamEntry};
 pub use script::Script;
 pub(crate) use server::ClientIndex;
 pub use server::{
-    BusDirection, BusInput, CallOutcome, ClusterInfo, ClusterMember, ClusterSpec, ConnSlot, Effect,
-    HostClock, Input, LinkNo, Module, ModuleContext, Packets, Payloads, RandomSource, ReplicaInfo,
-    ReplicationInfo, Server, Snapshots, StartMode, Turn,
+    BusDirection, BusInput, ClusterBusPackets, ClusterInfo, ClusterMember, ClusterSpec, ConnSlot,
+    Effect, EventLoopTurn, HostClock, Input, MessagePayloads, Module, ModuleCallOutcome,
+    ModuleContext, PrimaryLinkId, RandomSource, ReplicaInfo, ReplicationInfo, Server, Snapshots,
+    StartMode,
 };
 pub use sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
-pub use topology::{Topologies, TopologyRange};
+pub use topology::{ClusterSlotsReplies, TopologyRange};
 pub use version::{
     BEHAVIOURS, BaseVersion, Behaviour, BehaviourRule, Binaries, BlockedClients, BroadcastPolicy,
-    ClientGuard, ClusterRules, CombinationError, CountedRefusals, Defect, Demotion,
-    DualChannelReply, ElectionDelay, EmptyStream, ErrorWording, FailoverTarget, FailureReports,
-    Gate, GossipChoice, LostElection, PostponedUnblock, Promotion, PromotionCheck, RedirectEpoch,
-    RedirectInMulti, RedisRules, Remedies, Remedy, RemedyAxis, ServerBuild, SnapshotReader,
-    StalePackets, WhileInProgress, behaviour_named, binaries_missing, defect_named,
+    ClusterRules, CombinationError, CountedVoteRefusals, Demotion, DualChannelReply, ElectionDelay,
+    EmptyReplStreamRule, ErrorWording, FailoverTarget, FailureReports, Gate, GossipChoice,
+    InjectedDefect, LostElectionRule, PostponedUnblock, Promotion, PromotionCheck,
+    RedirectDuringFailover, RedirectEpoch, RedirectInMulti, RedirectLoopGuard, RedisRules,
+    Remedies, Remedy, RemedyTargetRule, ServerBuild, SnapshotReader, StalePacketRule,
+    behaviour_named, binaries_missing, defect_named,
 };
 
 #[doc(hidden)]

@@ -18,11 +18,11 @@ pub struct TopologyRange {
 
 /// The interned `CLUSTER SLOTS` replies of a run. Equal replies have the same [`TopologyId`].
 #[derive(Debug, Default)]
-pub struct Topologies {
+pub struct ClusterSlotsReplies {
     replies: Vec<Vec<TopologyRange>>,
 }
 
-impl Topologies {
+impl ClusterSlotsReplies {
     /// Removes all replies.
     pub fn clear(&mut self) {
         self.replies.clear();
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn equal_replies_have_the_same_id() {
-        let mut topologies = Topologies::default();
+        let mut topologies = ClusterSlotsReplies::default();
         let first = topologies.intern(vec![range(1)]);
         let second = topologies.intern(vec![range(2)]);
         assert_ne!(first, second);

@@ -5,51 +5,51 @@ use std::sync::Arc;
 
 use super::{ArrowOutcome, ArrowStyle, Diagram, HostStatus, NoteStyle, kinds, labels};
 use crate::format;
-use crate::run::{ChangedHost, CommandView, DialId, FlightId, NodeView, RunState};
+use crate::run::{ChangedHost, CommandView, ConnectAttemptId, NodeView, RunState, SentMessageId};
 use crate::story::{Story, StoryFilter, StoryKind};
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
-use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink, TraceLevel};
+use rebound_sim::trace::{Event, FaultKind, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{
     Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Reply, Role, ServerEvent,
 };
 
 /// A candidate row, before folding.
-pub(super) struct Entry {
+pub(super) struct DiagramEntry {
     /// The tie-breaker among entries of one instant. An arrow gets a new one when it arrives.
     pub order: u64,
     /// `None` for entries that involve no client.
-    pub of: Option<Owner>,
+    pub of: Option<DiagramEntryOwner>,
     /// The number of redirects of the command before this entry, or `u32::MAX` if there is none.
     pub hops_before: u32,
     /// Routine entries are dropped from a condensed diagram unless they are slow or lost.
     pub routine: bool,
-    pub what: EntryContent,
+    pub what: DiagramEntryContent,
 }
 
 /// The client that an entry belongs to, and the number of its command if that is known.
 #[derive(Copy, Clone)]
-pub(super) struct Owner {
+pub(super) struct DiagramEntryOwner {
     pub client: ClientId,
     number: Option<u32>,
 }
 
-impl Owner {
-    fn client(client: ClientId) -> Owner {
+impl DiagramEntryOwner {
+    fn client(client: ClientId) -> DiagramEntryOwner {
         let number = None;
-        Owner { client, number }
+        DiagramEntryOwner { client, number }
     }
 
-    fn command(client: ClientId, number: u32) -> Owner {
+    fn command(client: ClientId, number: u32) -> DiagramEntryOwner {
         let number = Some(number);
-        Owner { client, number }
+        DiagramEntryOwner { client, number }
     }
 }
 
-impl Entry {
+impl DiagramEntry {
     /// Returns the client and number of the command that the entry belongs to.
     pub(super) fn command(&self) -> Option<(ClientId, u32)> {
         self.of
@@ -57,7 +57,7 @@ impl Entry {
     }
 }
 
-pub(super) enum EntryContent {
+pub(super) enum DiagramEntryContent {
     Arrow(PendingArrow),
     Note {
         at: Time,
@@ -73,7 +73,7 @@ pub(super) struct PendingArrow {
     pub from: HostRole,
     pub to: HostRole,
     pub sent: Time,
-    /// The tie-breaker of the departure; see [`Entry::order`].
+    /// The tie-breaker of the departure; see [`DiagramEntry::order`].
     pub sent_order: u64,
     pub fate: ArrowOutcome,
     pub label: String,
@@ -98,15 +98,15 @@ pub struct DiagramBuilder {
     /// Selects the story lines that serve as the details of notes.
     detail_filter: StoryFilter,
     story: Story,
-    pub(super) entries: Vec<Entry>,
-    /// Every status change of a node, with its time and [`Entry::order`].
+    pub(super) entries: Vec<DiagramEntry>,
+    /// Every status change of a node, with its time and [`DiagramEntry::order`].
     pub(super) lives: Vec<(NodeId, (Time, u64), HostStatus)>,
     /// The commands that have ended. `finish` adds the open ones.
     pub(super) commands: BTreeMap<(ClientId, u32), CommandSummary>,
     /// The entry index of each message that is shown.
-    sent: BTreeMap<FlightId, usize>,
+    sent: BTreeMap<SentMessageId, usize>,
     /// The entry index of each pending connection attempt.
-    dialled: BTreeMap<DialId, usize>,
+    dialled: BTreeMap<ConnectAttemptId, usize>,
     path_faults: Vec<PathFaultNote>,
     order: u64,
 }
@@ -167,7 +167,7 @@ impl DiagramBuilder {
             self.commands.insert((client, number), summary);
             let label = format!("{}: unfinished", labels::command(kind, Some(number)));
             let detail = format!("{label} by the end of the run");
-            let of = Some(Owner::command(client, number));
+            let of = Some(DiagramEntryOwner::command(client, number));
             let look = NoteStyle::Bad;
             self.order += 1;
             self.push_note(
@@ -187,19 +187,19 @@ impl DiagramBuilder {
                 continue;
             }
             let at = Time(finding.at_ns);
-            let of = client.map(Owner::client);
+            let of = client.map(DiagramEntryOwner::client);
             // The operator has no column, so the note spans the diagram.
             let who = client.map_or(HostRole::Operator, HostRole::Client);
             let mut label = format!("FINDING: {}", finding.check.name());
             if let Some(command) = &finding.command {
                 label.push_str(&format!(", {command}"));
             }
-            self.entries.push(Entry {
+            self.entries.push(DiagramEntry {
                 order: u64::MAX,
                 of,
                 hops_before: u32::MAX,
                 routine: false,
-                what: EntryContent::Note {
+                what: DiagramEntryContent::Note {
                     at,
                     who,
                     label,
@@ -214,7 +214,7 @@ impl DiagramBuilder {
     fn push_note(
         &mut self,
         kind: StoryKind,
-        of: Option<Owner>,
+        of: Option<DiagramEntryOwner>,
         (who, look): (HostRole, NoteStyle),
         (label, detail): (String, String),
     ) -> Option<usize> {
@@ -223,23 +223,23 @@ impl DiagramBuilder {
         }
         // A fault hits both a node and its cluster bus endpoint, but should be shown once.
         let again = self.entries.last().is_some_and(|last| match &last.what {
-            EntryContent::Note {
+            DiagramEntryContent::Note {
                 at,
                 who: w,
                 label: l,
                 ..
             } => (*at, *w, l) == (self.run.at(), who, &label),
-            EntryContent::Arrow(_) => false,
+            DiagramEntryContent::Arrow(_) => false,
         });
         if again {
             return None;
         }
-        self.entries.push(Entry {
+        self.entries.push(DiagramEntry {
             order: self.order,
             of,
             hops_before: u32::MAX,
             routine: false,
-            what: EntryContent::Note {
+            what: DiagramEntryContent::Note {
                 at: self.run.at(),
                 who,
                 label,
@@ -253,11 +253,11 @@ impl DiagramBuilder {
     /// Moves an operator's command before its effects. The trace records it with its reply, which
     /// comes after them.
     fn move_before_effects(&mut self, index: usize, node: NodeId) {
-        let is_effect = |entry: &&Entry| match &entry.what {
-            EntryContent::Note { at, who, .. } => {
+        let is_effect = |entry: &&DiagramEntry| match &entry.what {
+            DiagramEntryContent::Note { at, who, .. } => {
                 *at == self.run.at() && *who == HostRole::Node(node)
             }
-            EntryContent::Arrow(_) => false,
+            DiagramEntryContent::Arrow(_) => false,
         };
         let effects = self.entries[..index].iter().rev().take_while(is_effect);
         if let Some(first) = effects.last() {
@@ -269,16 +269,16 @@ impl DiagramBuilder {
         &mut self,
         (from, to): (HostId, HostId),
         sent: Time,
-        of: Option<Owner>,
+        of: Option<DiagramEntryOwner>,
         hops_before: u32,
         (label, detail, look): (String, String, ArrowStyle),
     ) -> usize {
-        self.entries.push(Entry {
+        self.entries.push(DiagramEntry {
             order: self.order,
             of,
             hops_before,
             routine: false,
-            what: EntryContent::Arrow(PendingArrow {
+            what: DiagramEntryContent::Arrow(PendingArrow {
                 from: self.run.names().role(from),
                 to: self.run.names().role(to),
                 sent,
@@ -294,8 +294,8 @@ impl DiagramBuilder {
 
     fn arrow(&mut self, index: usize) -> Option<&mut PendingArrow> {
         match &mut self.entries.get_mut(index)?.what {
-            EntryContent::Arrow(arrow) => Some(arrow),
-            EntryContent::Note { .. } => None,
+            DiagramEntryContent::Arrow(arrow) => Some(arrow),
+            DiagramEntryContent::Note { .. } => None,
         }
     }
 
@@ -370,7 +370,7 @@ impl Sink for DiagramBuilder {
         TraceLevel::Sendings
     }
 
-    fn sent(&mut self, sending: &Sending) {
+    fn sent(&mut self, sending: &OutgoingMessage) {
         let (from, to) = (sending.from, sending.to);
         let (flight, can_arrive) = self.run.sent(sending);
         let (kind, routine) = kinds::of(&self.run, (from, to), sending.message);
@@ -386,7 +386,7 @@ impl Sink for DiagramBuilder {
         let (label, look) =
             labels::message(self.run.names(), sending.message, number, between_nodes);
         let detail = labels::detail(self.run.names(), sending.message);
-        let of = client.map(|client| Owner { client, number });
+        let of = client.map(|client| DiagramEntryOwner { client, number });
         let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
         let index = self.push_arrow(
             (from, to),
@@ -442,7 +442,7 @@ impl Sink for DiagramBuilder {
                     let names = self.run.names();
                     let other = (from != to).then(|| names.host(to));
                     let (label, look) = labels::fault(kind, of, other.as_deref());
-                    let owner = self.run.client_at(from).map(Owner::client);
+                    let owner = self.run.client_at(from).map(DiagramEntryOwner::client);
                     let who = (names.role(from), look);
                     let entry = self.push_note(StoryKind::Fault, owner, who, (label, line.words));
                     self.path_faults.extend(entry.map(|entry| PathFaultNote {
@@ -499,7 +499,8 @@ impl DiagramBuilder {
         let Some(note) = self.path_faults.iter_mut().find(same) else {
             return false;
         };
-        let EntryContent::Note { label, detail, .. } = &mut self.entries[note.entry].what else {
+        let DiagramEntryContent::Note { label, detail, .. } = &mut self.entries[note.entry].what
+        else {
             return false;
         };
         note.to.push(to);
@@ -526,7 +527,7 @@ impl DiagramBuilder {
                 if let Some(line) = text.filter(|_| shown)
                     && let Some(dial) = self.run.dial()
                 {
-                    let of = self.run.client_at(from).map(Owner::client);
+                    let of = self.run.client_at(from).map(DiagramEntryOwner::client);
                     let words = ("connect".to_owned(), line.words, ArrowStyle::Connect);
                     let index = self.push_arrow((from, to), self.run.at(), of, u32::MAX, words);
                     self.entries[index].routine = true;
@@ -553,7 +554,7 @@ impl DiagramBuilder {
                 let shown = how != CloseReason::Fin || !self.filter.condensed;
                 if let Some(line) = text.filter(|_| shown) {
                     let names = self.run.names();
-                    let of = self.run.client_at(to).map(Owner::client);
+                    let of = self.run.client_at(to).map(DiagramEntryOwner::client);
                     let label = labels::closed(&names.host(from), how);
                     let who = (names.role(to), NoteStyle::Bad);
                     self.push_note(StoryKind::Connection, of, who, (label, line.words));
@@ -595,7 +596,7 @@ impl DiagramBuilder {
                 let number = line.number;
                 let label = format!("holds {}", labels::command(command, number));
                 let client = self.run.client_at(peer);
-                let of = client.map(|client| Owner { client, number });
+                let of = client.map(|client| DiagramEntryOwner { client, number });
                 let who = (who, NoteStyle::Held);
                 self.push_note(StoryKind::Gate, of, who, (label, line.words));
             }
@@ -638,7 +639,7 @@ impl DiagramBuilder {
                 }
             }
             ServerEvent::Repeated { peer, .. } => {
-                let of = self.run.client_at(peer).map(Owner::client);
+                let of = self.run.client_at(peer).map(DiagramEntryOwner::client);
                 let label = "executes a write again".to_owned();
                 let who = (who, NoteStyle::State);
                 self.push_note(StoryKind::Gate, of, who, (label, line.words));
@@ -675,10 +676,10 @@ impl DiagramBuilder {
                 if let Some(index) = flight.and_then(|flight| self.sent.remove(&flight)) {
                     let label = labels::hop(self.run.names(), hops, to, bounce);
                     let entry = &mut self.entries[index];
-                    entry.of = Some(Owner::command(client, command));
+                    entry.of = Some(DiagramEntryOwner::command(client, command));
                     entry.hops_before = hops - 1;
                     entry.routine = false;
-                    if let EntryContent::Arrow(arrow) = &mut entry.what {
+                    if let DiagramEntryContent::Arrow(arrow) = &mut entry.what {
                         arrow.label = label;
                         if bounce {
                             arrow.look = ArrowStyle::Bounce;
@@ -690,7 +691,7 @@ impl DiagramBuilder {
                 if let Some(line) = text {
                     let label = format!("ignores redirect to {}", self.run.names().listener(to));
                     let who = (HostRole::Client(client), NoteStyle::State);
-                    let of = Some(Owner::command(client, command));
+                    let of = Some(DiagramEntryOwner::command(client, command));
                     self.push_note(StoryKind::Command, of, who, (label, line.words));
                 }
             }
@@ -710,7 +711,7 @@ impl DiagramBuilder {
                 if let Some(line) = text {
                     let who = (HostRole::Client(client), NoteStyle::State);
                     let label = "loses its subscription".to_owned();
-                    let of = Some(Owner::client(client));
+                    let of = Some(DiagramEntryOwner::client(client));
                     self.push_note(StoryKind::Command, of, who, (label, line.words));
                 }
             }
@@ -755,7 +756,7 @@ impl DiagramBuilder {
         let who = (HostRole::Client(of.0), look);
         self.push_note(
             StoryKind::Command,
-            Some(Owner::command(of.0, of.1)),
+            Some(DiagramEntryOwner::command(of.0, of.1)),
             who,
             (label, detail),
         );

@@ -1,7 +1,7 @@
 //! Selection and order of a diagram's columns.
 
-use super::builder::{DiagramBuilder, EntryContent};
-use super::condense::CondensedItem;
+use super::builder::{DiagramBuilder, DiagramEntryContent};
+use super::condense::CondensedDiagramItem;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::HostRole;
 use rebound_sim::sentinel::SentinelId;
@@ -9,7 +9,7 @@ use rebound_sim::valkey::NodeId;
 
 /// Returns the hosts that appear in `items`, from left to right. Clients stand between two nodes,
 /// so that bounces show as a zigzag, and left of three or more. Sentinels come last.
-pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedItem]) -> Vec<HostRole> {
+pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedDiagramItem]) -> Vec<HostRole> {
     let names = builder.run.names();
     let mut shown: Vec<HostRole> = Vec::new();
     let mut show = |role: HostRole| {
@@ -19,14 +19,14 @@ pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedItem]) -> Vec<
     };
     for item in items {
         match item {
-            CondensedItem::Entry(index) => match &builder.entries[*index].what {
-                EntryContent::Arrow(arrow) => {
+            CondensedDiagramItem::Entry(index) => match &builder.entries[*index].what {
+                DiagramEntryContent::Arrow(arrow) => {
                     show(arrow.from);
                     show(arrow.to);
                 }
-                EntryContent::Note { who, .. } => show(*who),
+                DiagramEntryContent::Note { who, .. } => show(*who),
             },
-            CondensedItem::Fold(fold) => fold.hosts.iter().for_each(|host| show(*host)),
+            CondensedDiagramItem::Fold(fold) => fold.hosts.iter().for_each(|host| show(*host)),
         }
     }
     let wanted = builder.filter.nodes.as_ref();

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::builder::{DiagramBuilder, Entry, EntryContent, PendingArrow};
+use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent, PendingArrow};
 use super::{ArrowOutcome, ArrowStyle};
 use crate::format;
 use crate::story::REDIRECTS_SHOWN;
@@ -22,15 +22,15 @@ pub(super) const SLOW: Duration = Duration::millis(100);
 const REPEATS_SHOWN: u32 = 2;
 
 /// An element of the condensed diagram.
-pub(super) enum CondensedItem {
+pub(super) enum CondensedDiagramItem {
     /// An index into the builder's entries.
     Entry(usize),
     /// Several entries in one row.
-    Fold(FoldGroup),
+    Fold(FoldedEntryGroup),
 }
 
 /// A group of folded entries.
-pub(super) struct FoldGroup {
+pub(super) struct FoldedEntryGroup {
     pub at: Time,
     pub order: u64,
     pub until: Time,
@@ -39,23 +39,23 @@ pub(super) struct FoldGroup {
     pub bounces: bool,
     /// Indices of the first few entries, kept so that a fold of one can be undone.
     members: Vec<usize>,
-    kind: FoldKind,
+    kind: DiagramFoldReason,
     /// The number of redirects, commands or repetitions, depending on `kind`.
     count: u64,
     counted: BTreeSet<u32>,
 }
 
 /// The folding decision for one entry.
-enum EntryAction {
+enum DiagramFoldDecision {
     Show,
     Drop,
     /// Folds the entry into a group. The `u32` is the command number.
-    Fold(FoldKind, u32),
+    Fold(DiagramFoldReason, u32),
 }
 
 /// The reason that entries are folded together.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum FoldKind {
+enum DiagramFoldReason {
     /// The redirects of a command.
     Chain(ClientId, u32),
     /// One client's commands that were served at once.
@@ -65,13 +65,13 @@ enum FoldKind {
 }
 
 /// Returns the time of an entry's row: for an arrow its arrival, or else its departure.
-pub(super) fn shown_at(entry: &Entry) -> Time {
+pub(super) fn shown_at(entry: &DiagramEntry) -> Time {
     match &entry.what {
-        EntryContent::Arrow(arrow) => match arrow.fate {
+        DiagramEntryContent::Arrow(arrow) => match arrow.fate {
             ArrowOutcome::Arrived(at) => at,
             ArrowOutcome::Lost | ArrowOutcome::UnderWay => arrow.sent,
         },
-        EntryContent::Note { at, .. } => *at,
+        DiagramEntryContent::Note { at, .. } => *at,
     }
 }
 
@@ -84,14 +84,14 @@ pub(super) fn is_slow(arrow: &PendingArrow) -> bool {
 }
 
 /// Returns the items inside the filter's time window, in order, folded if the filter asks for it.
-pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedItem> {
+pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
     let entries = &builder.entries;
     let filter = &builder.filter;
     let within = |index: &usize| {
         let entry = &entries[*index];
         let sent = match &entry.what {
-            EntryContent::Arrow(arrow) => arrow.sent,
-            EntryContent::Note { at, .. } => *at,
+            DiagramEntryContent::Arrow(arrow) => arrow.sent,
+            DiagramEntryContent::Note { at, .. } => *at,
         };
         // A message is shown if any part of its flight overlaps the window.
         shown_at(entry) >= filter.from && sent < filter.until
@@ -99,9 +99,12 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedItem> {
     let mut indices: Vec<usize> = (0..entries.len()).filter(within).collect();
     indices.sort_by_key(|index| (shown_at(&entries[*index]), entries[*index].order));
     if !filter.condensed {
-        return indices.into_iter().map(CondensedItem::Entry).collect();
+        return indices
+            .into_iter()
+            .map(CondensedDiagramItem::Entry)
+            .collect();
     }
-    let mut folder = EntryFolder {
+    let mut folder = DiagramEntryFolder {
         builder,
         items: Vec::new(),
         open: BTreeMap::new(),
@@ -115,42 +118,42 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedItem> {
 }
 
 /// Returns the commands that have a note, or a message that was slow or never arrived.
-fn slow_commands(entries: &[Entry]) -> BTreeSet<(ClientId, u32)> {
+fn slow_commands(entries: &[DiagramEntry]) -> BTreeSet<(ClientId, u32)> {
     let slow = entries.iter().filter(|entry| match &entry.what {
-        EntryContent::Arrow(arrow) => is_slow(arrow),
-        EntryContent::Note { .. } => true,
+        DiagramEntryContent::Arrow(arrow) => is_slow(arrow),
+        DiagramEntryContent::Note { .. } => true,
     });
-    slow.filter_map(Entry::command).collect()
+    slow.filter_map(DiagramEntry::command).collect()
 }
 
-struct EntryFolder<'r> {
+struct DiagramEntryFolder<'r> {
     builder: &'r DiagramBuilder,
-    items: Vec<CondensedItem>,
+    items: Vec<CondensedDiagramItem>,
     /// Folds that can still grow, as indices into `items`.
-    open: BTreeMap<FoldKind, usize>,
+    open: BTreeMap<DiagramFoldReason, usize>,
     slow: BTreeSet<(ClientId, u32)>,
     /// The latest entry shown, and the length of its run of identical arrows.
     last: Option<(usize, u32)>,
 }
 
-impl EntryFolder<'_> {
+impl DiagramEntryFolder<'_> {
     fn take(&mut self, index: usize) {
         let entry = &self.builder.entries[index];
         match self.action(entry) {
-            EntryAction::Drop => {}
-            EntryAction::Show => {
+            DiagramFoldDecision::Drop => {}
+            DiagramFoldDecision::Show => {
                 let again = self.last.filter(|(last, _)| self.is_repeat(*last, index));
                 let times = again.map_or(0, |(_, times)| times);
                 if times >= REPEATS_SHOWN {
-                    return self.grow(FoldKind::Repeats, index, 0);
+                    return self.grow(DiagramFoldReason::Repeats, index, 0);
                 }
                 if times == 0 {
                     self.close_for(entry);
                 }
                 self.last = Some((index, times + 1));
-                self.items.push(CondensedItem::Entry(index));
+                self.items.push(CondensedDiagramItem::Entry(index));
             }
-            EntryAction::Fold(kind, number) => self.grow(kind, index, number),
+            DiagramFoldDecision::Fold(kind, number) => self.grow(kind, index, number),
         }
     }
 
@@ -158,65 +161,65 @@ impl EntryFolder<'_> {
     fn is_repeat(&self, one: usize, other: usize) -> bool {
         let entries = &self.builder.entries;
         match (&entries[one].what, &entries[other].what) {
-            (EntryContent::Arrow(one), EntryContent::Arrow(other)) => {
+            (DiagramEntryContent::Arrow(one), DiagramEntryContent::Arrow(other)) => {
                 let ends = |arrow: &PendingArrow| (arrow.from, arrow.to);
                 let lost = |arrow: &PendingArrow| arrow.fate == ArrowOutcome::Lost;
                 ends(one) == ends(other) && one.label == other.label && lost(one) == lost(other)
             }
-            (EntryContent::Arrow(_), EntryContent::Note { .. })
-            | (EntryContent::Note { .. }, _) => false,
+            (DiagramEntryContent::Arrow(_), DiagramEntryContent::Note { .. })
+            | (DiagramEntryContent::Note { .. }, _) => false,
         }
     }
 
-    fn action(&self, entry: &Entry) -> EntryAction {
+    fn action(&self, entry: &DiagramEntry) -> DiagramFoldDecision {
         let summary = |id| Some((id, self.builder.commands.get(&id)?));
-        let EntryContent::Arrow(arrow) = &entry.what else {
+        let DiagramEntryContent::Arrow(arrow) = &entry.what else {
             return if entry.routine {
-                EntryAction::Drop
+                DiagramFoldDecision::Drop
             } else {
-                EntryAction::Show
+                DiagramFoldDecision::Show
             };
         };
         if let Some(((client, number), command)) = entry.command().and_then(summary) {
             let served = command.outcome == Some(CommandOutcome::Served);
             let slow = self.slow.contains(&(client, number));
             if served && command.hops == 0 && !command.held && !slow {
-                return EntryAction::Fold(FoldKind::Served(client), number);
+                return DiagramFoldDecision::Fold(DiagramFoldReason::Served(client), number);
             }
             let middle = entry.hops_before >= REDIRECTS_SHOWN
                 && entry.hops_before.saturating_add(2) <= command.hops;
             if middle && !is_slow(arrow) {
-                return EntryAction::Fold(FoldKind::Chain(client, number), number);
+                return DiagramFoldDecision::Fold(DiagramFoldReason::Chain(client, number), number);
             }
         }
         if entry.routine && !is_slow(arrow) {
-            return EntryAction::Drop;
+            return DiagramFoldDecision::Drop;
         }
-        EntryAction::Show
+        DiagramFoldDecision::Show
     }
 
     /// Closes the folds that must not extend past `entry`. A client's run of served commands is
     /// broken only by that client's own entries.
-    fn close_for(&mut self, entry: &Entry) {
+    fn close_for(&mut self, entry: &DiagramEntry) {
         let owner = entry.of.map(|owner| owner.client);
         self.open.retain(|kind, _| match kind {
-            FoldKind::Chain(client, _) => owner.is_some_and(|owner| owner != *client),
-            FoldKind::Served(client) => owner != Some(*client),
-            FoldKind::Repeats => false,
+            DiagramFoldReason::Chain(client, _) => owner.is_some_and(|owner| owner != *client),
+            DiagramFoldReason::Served(client) => owner != Some(*client),
+            DiagramFoldReason::Repeats => false,
         });
     }
 
-    fn grow(&mut self, kind: FoldKind, index: usize, number: u32) {
+    fn grow(&mut self, kind: DiagramFoldReason, index: usize, number: u32) {
         let entry = &self.builder.entries[index];
         let at = shown_at(entry);
         // A redirect chain ends the client's run of served commands.
-        if let FoldKind::Chain(client, _) = kind {
-            self.open.remove(&FoldKind::Served(client));
+        if let DiagramFoldReason::Chain(client, _) = kind {
+            self.open.remove(&DiagramFoldReason::Served(client));
             self.last = None;
         }
         let items = &mut self.items;
         let item = *self.open.entry(kind).or_insert_with(|| {
-            items.push(CondensedItem::Fold(FoldGroup {
+            items.push(CondensedDiagramItem::Fold(FoldedEntryGroup {
                 at,
                 order: entry.order,
                 until: at,
@@ -230,14 +233,14 @@ impl EntryFolder<'_> {
             }));
             items.len() - 1
         });
-        let CondensedItem::Fold(fold) = &mut self.items[item] else {
+        let CondensedDiagramItem::Fold(fold) = &mut self.items[item] else {
             return;
         };
         fold.until = fold.until.max(at);
         if fold.members.len() <= 2 * REDIRECTS_SHOWN as usize {
             fold.members.push(index);
         }
-        let EntryContent::Arrow(arrow) = &entry.what else {
+        let DiagramEntryContent::Arrow(arrow) = &entry.what else {
             return;
         };
         for host in [arrow.from, arrow.to] {
@@ -246,17 +249,17 @@ impl EntryFolder<'_> {
             }
         }
         match kind {
-            FoldKind::Chain(..) => {
+            DiagramFoldReason::Chain(..) => {
                 if matches!(arrow.look, ArrowStyle::Redirect | ArrowStyle::Bounce) {
                     fold.count += 1;
                     fold.bounces &= arrow.look == ArrowStyle::Bounce;
                 }
             }
-            FoldKind::Served(_) => {
+            DiagramFoldReason::Served(_) => {
                 fold.count += u64::from(fold.counted.insert(number));
                 fold.bounces = false;
             }
-            FoldKind::Repeats => {
+            DiagramFoldReason::Repeats => {
                 fold.count += 1;
                 fold.bounces = false;
                 fold.label.clone_from(&arrow.label);
@@ -264,32 +267,32 @@ impl EntryFolder<'_> {
         }
     }
 
-    fn done(self) -> Vec<CondensedItem> {
+    fn done(self) -> Vec<CondensedDiagramItem> {
         let mut done = Vec::new();
         for item in self.items {
             match item {
-                CondensedItem::Entry(index) => done.push(CondensedItem::Entry(index)),
+                CondensedDiagramItem::Entry(index) => done.push(CondensedDiagramItem::Entry(index)),
                 // A fold of one would hide an entry without saving a row.
-                CondensedItem::Fold(fold)
-                    if fold.count <= 1 && !matches!(fold.kind, FoldKind::Served(_)) =>
+                CondensedDiagramItem::Fold(fold)
+                    if fold.count <= 1 && !matches!(fold.kind, DiagramFoldReason::Served(_)) =>
                 {
-                    done.extend(fold.members.into_iter().map(CondensedItem::Entry));
+                    done.extend(fold.members.into_iter().map(CondensedDiagramItem::Entry));
                 }
-                CondensedItem::Fold(mut fold) => {
+                CondensedDiagramItem::Fold(mut fold) => {
                     fold.label = match fold.kind {
-                        FoldKind::Served(_) => {
+                        DiagramFoldReason::Served(_) => {
                             format!("… {} served at once", format::count(fold.count, "command"))
                         }
-                        FoldKind::Chain(..) => {
+                        DiagramFoldReason::Chain(..) => {
                             let how = if fold.bounces { " back and forth" } else { "" };
                             format!("… {}{how}", format::count(fold.count, "more redirect"))
                         }
-                        FoldKind::Repeats => {
+                        DiagramFoldReason::Repeats => {
                             let times = format::count(fold.count, "more time");
                             format!("… {}, {times}", fold.label)
                         }
                     };
-                    done.push(CondensedItem::Fold(fold));
+                    done.push(CondensedDiagramItem::Fold(fold));
                 }
             }
         }

@@ -6,7 +6,7 @@ use crate::format::{self, Describe, RoleText};
 use rebound_engine::Duration;
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{
     Addr, BusKind, ClusterEvent, ClusterHealth, Command, CommandKind, FailoverEnd, FailoverState,
@@ -30,7 +30,7 @@ pub(super) fn command(kind: CommandKind, number: Option<u32>) -> String {
 
 /// Returns the label and style of a message's arrow.
 pub(super) fn message(
-    names: Names<'_>,
+    names: DisplayNames<'_>,
     message: Message,
     number: Option<u32>,
     between_nodes: bool,
@@ -94,7 +94,7 @@ fn stream(op: ReplOp) -> &'static str {
     }
 }
 
-fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowStyle) {
+fn reply(names: DisplayNames<'_>, reply: Reply) -> (String, ArrowStyle) {
     let label = match reply {
         Reply::Error(kind) => return (format!("-{}", kind.code()), ArrowStyle::Error),
         Reply::Redirect(Redirect { to, .. }) => {
@@ -126,7 +126,7 @@ fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowStyle) {
 }
 
 /// Describes a message without a length limit.
-pub(super) fn detail(names: Names<'_>, message: Message) -> String {
+pub(super) fn detail(names: DisplayNames<'_>, message: Message) -> String {
     match message {
         Message::Request(request) => request.command.describe(names),
         Message::Reply { reply, .. } => reply.describe(names),
@@ -138,7 +138,7 @@ pub(super) fn detail(names: Names<'_>, message: Message) -> String {
 }
 
 /// Labels a redirect that a client follows.
-pub(super) fn hop(names: Names<'_>, hops: u32, to: Addr, bounce: bool) -> String {
+pub(super) fn hop(names: DisplayNames<'_>, hops: u32, to: Addr, bounce: bool) -> String {
     let to = names.listener(to);
     cut(if bounce {
         format!("BOUNCE {hops} to {to}")
@@ -163,7 +163,12 @@ pub(super) fn closed(other: &str, how: CloseReason) -> String {
 }
 
 /// Labels a role change: `replica of new, link up`.
-pub(super) fn role(names: Names<'_>, role: Role, primary: Option<Addr>, link: LinkState) -> String {
+pub(super) fn role(
+    names: DisplayNames<'_>,
+    role: Role,
+    primary: Option<Addr>,
+    link: LinkState,
+) -> String {
     let is = RoleText(role, primary).describe(names);
     let is = is.strip_prefix("a ").unwrap_or(&is);
     link.name()
@@ -181,7 +186,7 @@ pub(super) fn failover(state: FailoverState, how: FailoverEnd) -> (&'static str,
     }
 }
 
-pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> String {
+pub(super) fn cluster(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -> String {
     match what {
         ClusterEvent::PossiblyFailing { peer } => format!("PFAIL {}", names.node(peer)),
         ClusterEvent::Failed { peer } => format!("FAIL {}", names.node(peer)),

@@ -79,12 +79,12 @@ pub struct Row {
     /// The virtual time of the row.
     pub at: Time,
     /// The row's content.
-    pub what: RowContent,
+    pub what: DiagramRowContent,
 }
 
 /// The content of a [`Row`]. Arrows are indices into [`Diagram::arrows`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RowContent {
+pub enum DiagramRowContent {
     /// An arrow that starts and ends in this row.
     Arrow(usize),
     /// The start of an arrow that ends in a later row.
@@ -94,7 +94,7 @@ pub enum RowContent {
     /// A note on a lifeline or across the diagram.
     Note(Note),
     /// A summary of omitted rows.
-    Fold(Fold),
+    Fold(FoldedDiagramRows),
 }
 
 /// A message or a connection attempt.
@@ -201,7 +201,7 @@ pub enum NoteStyle {
 
 /// One row that stands for many similar ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fold {
+pub struct FoldedDiagramRows {
     /// The columns involved, in ascending order.
     pub columns: Vec<usize>,
     /// A summary of the omitted rows.

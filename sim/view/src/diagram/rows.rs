@@ -1,18 +1,21 @@
 //! Layout of condensed entries as rows and columns.
 
-use super::builder::{DiagramBuilder, EntryContent};
+use super::builder::{DiagramBuilder, DiagramEntryContent};
 use super::columns::columns;
-use super::condense::{CondensedItem, FoldGroup, condense, is_slow, shown_at};
-use super::{Arrow, ArrowOutcome, Column, Diagram, Fold, HostStatus, Note, Row, RowContent};
+use super::condense::{CondensedDiagramItem, FoldedEntryGroup, condense, is_slow, shown_at};
+use super::{
+    Arrow, ArrowOutcome, Column, Diagram, DiagramRowContent, FoldedDiagramRows, HostStatus, Note,
+    Row,
+};
 use rebound_engine::Time;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::HostRole;
 
 /// A row that still has its sort key.
-struct DraftRow {
+struct UnsortedDiagramRow {
     at: Time,
     order: u64,
-    what: RowContent,
+    what: DiagramRowContent,
 }
 
 pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<usize>) -> Diagram {
@@ -23,28 +26,28 @@ pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<
     let mut drafts = Vec::new();
     for item in items {
         match item {
-            CondensedItem::Fold(fold) => drafts.push(folded(fold, &column_of)),
-            CondensedItem::Entry(entry) => {
+            CondensedDiagramItem::Fold(fold) => drafts.push(folded(fold, &column_of)),
+            CondensedDiagramItem::Entry(entry) => {
                 let entry = &builder.entries[entry];
                 let (at, order) = (shown_at(entry), entry.order);
                 match &entry.what {
-                    EntryContent::Note {
+                    DiagramEntryContent::Note {
                         who,
                         label,
                         detail,
                         look,
                         ..
-                    } => drafts.push(DraftRow {
+                    } => drafts.push(UnsortedDiagramRow {
                         at,
                         order,
-                        what: RowContent::Note(Note {
+                        what: DiagramRowContent::Note(Note {
                             column: column_of(*who),
                             label: label.clone(),
                             detail: detail.clone(),
                             look: *look,
                         }),
                     }),
-                    EntryContent::Arrow(arrow) => {
+                    DiagramEntryContent::Arrow(arrow) => {
                         let (Some(from), Some(to)) = (column_of(arrow.from), column_of(arrow.to))
                         else {
                             continue;
@@ -61,20 +64,20 @@ pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<
                         });
                         let arrived = matches!(arrow.fate, ArrowOutcome::Arrived(_));
                         if !(arrived && is_slow(arrow)) {
-                            let what = RowContent::Arrow(index);
-                            drafts.push(DraftRow { at, order, what });
+                            let what = DiagramRowContent::Arrow(index);
+                            drafts.push(UnsortedDiagramRow { at, order, what });
                             continue;
                         }
                         if arrow.sent >= builder.filter.from {
-                            drafts.push(DraftRow {
+                            drafts.push(UnsortedDiagramRow {
                                 at: arrow.sent,
                                 order: arrow.sent_order,
-                                what: RowContent::Departs(index),
+                                what: DiagramRowContent::Departs(index),
                             });
                         }
                         if at < builder.filter.until {
-                            let what = RowContent::Arrives(index);
-                            drafts.push(DraftRow { at, order, what });
+                            let what = DiagramRowContent::Arrives(index);
+                            drafts.push(UnsortedDiagramRow { at, order, what });
                         }
                     }
                 }
@@ -112,32 +115,35 @@ pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<
 }
 
 /// Merges an arrow's departure and arrival into one row if no row lies between them.
-fn join(drafts: &mut Vec<DraftRow>) {
+fn join(drafts: &mut Vec<UnsortedDiagramRow>) {
     let mut index = 0;
     while index + 1 < drafts.len() {
-        if let (RowContent::Departs(one), RowContent::Arrives(other)) =
+        if let (DiagramRowContent::Departs(one), DiagramRowContent::Arrives(other)) =
             (&drafts[index].what, &drafts[index + 1].what)
             && one == other
         {
             let arrow = *one;
-            drafts[index + 1].what = RowContent::Arrow(arrow);
+            drafts[index + 1].what = DiagramRowContent::Arrow(arrow);
             drafts.remove(index);
         }
         index += 1;
     }
 }
 
-fn folded(fold: FoldGroup, column_of: &impl Fn(HostRole) -> Option<usize>) -> DraftRow {
+fn folded(
+    fold: FoldedEntryGroup,
+    column_of: &impl Fn(HostRole) -> Option<usize>,
+) -> UnsortedDiagramRow {
     let mut columns: Vec<_> = fold
         .hosts
         .iter()
         .filter_map(|host| column_of(*host))
         .collect();
     columns.sort_unstable();
-    DraftRow {
+    UnsortedDiagramRow {
         at: fold.at,
         order: fold.order,
-        what: RowContent::Fold(Fold {
+        what: DiagramRowContent::Fold(FoldedDiagramRows {
             columns,
             label: fold.label,
             until: fold.until,
@@ -146,7 +152,7 @@ fn folded(fold: FoldGroup, column_of: &impl Fn(HostRole) -> Option<usize>) -> Dr
     }
 }
 
-fn column(builder: &DiagramBuilder, host: HostRole, drafts: &[DraftRow]) -> Column {
+fn column(builder: &DiagramBuilder, host: HostRole, drafts: &[UnsortedDiagramRow]) -> Column {
     let name = match host {
         HostRole::Node(node) => builder.run.names().node(node).to_owned(),
         HostRole::Client(client) => builder.run.names().client(client),

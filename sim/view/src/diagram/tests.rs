@@ -8,10 +8,10 @@ use rebound_sim::client::{
     ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys,
 };
 use rebound_sim::results::{MODEL, RunReport, Verdict};
-use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink};
+use rebound_sim::trace::{Event, FaultKind, OutgoingMessage, Record, Sink};
 use rebound_sim::valkey::{
     AddressBook, Behaviour, Command, CommandKind, Message, NodeId, Redirect, RedirectKind,
-    ReplicationStatus, Reply, Request, ServerEvent, Tag, WriteId,
+    ReplicationStatus, Reply, Request, RequestTag, ServerEvent, WriteId,
 };
 
 const OLD: HostId = HostId(0);
@@ -79,7 +79,7 @@ impl Fixture {
 
     fn send(&mut self, conn: ConnId, (from, to): (HostId, HostId), message: Message) -> Time {
         let at = self.step();
-        self.builder.sent(&Sending {
+        self.builder.sent(&OutgoingMessage {
             at,
             conn,
             from,
@@ -122,7 +122,7 @@ impl Fixture {
 
     fn served(&mut self, from: HostId, command: u32, hops: u32) {
         let reply = Message::Reply {
-            tag: Tag::command(command),
+            tag: RequestTag::command(command),
             reply: Reply::Ok,
         };
         self.deliver(conn(from.0), (from, APP), reply);
@@ -151,7 +151,7 @@ impl Fixture {
         let redirect = Redirect::new(RedirectKind::Redirect, addr, ReplicationStatus::default());
         let reply = Reply::Redirect(redirect);
         let message = Message::Reply {
-            tag: Tag::command(command),
+            tag: RequestTag::command(command),
             reply,
         };
         self.deliver(conn(from.0), (from, APP), message);
@@ -173,7 +173,7 @@ impl Fixture {
 
 fn set(command: u32) -> Message {
     Message::Request(Request {
-        tag: Tag::command(command),
+        tag: RequestTag::command(command),
         command: Command::Set(0, WriteId(0)),
     })
 }
@@ -206,14 +206,14 @@ fn drawn(play: impl Fn(&mut Fixture)) -> Vec<String> {
         format!("{part}{from} -> {to}: {}{lost}", arrow.label)
     };
     let row = |row: &Row| match &row.what {
-        RowContent::Arrow(place) => arrow("", *place),
-        RowContent::Departs(place) => arrow("departs ", *place),
-        RowContent::Arrives(place) => arrow("arrives ", *place),
-        RowContent::Note(note) => {
+        DiagramRowContent::Arrow(place) => arrow("", *place),
+        DiagramRowContent::Departs(place) => arrow("departs ", *place),
+        DiagramRowContent::Arrives(place) => arrow("arrives ", *place),
+        DiagramRowContent::Note(note) => {
             let column = note.column.map_or("all".to_owned(), name);
             format!("{column}: {}", note.label)
         }
-        RowContent::Fold(fold) => fold.label.clone(),
+        DiagramRowContent::Fold(fold) => fold.label.clone(),
     };
     diagram.rows.iter().map(row).collect()
 }

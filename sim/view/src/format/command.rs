@@ -1,12 +1,12 @@
 //! Commands as they appear in a story.
 
 use super::{Describe, TextWriter, append, epoch, replid};
-use rebound_sim::scenario::{MONITORED, Names};
+use rebound_sim::scenario::{DisplayNames, MONITORED};
 use rebound_sim::sentinel::{self, HELLO};
 use rebound_sim::valkey::codec::{self, CommandToken};
 use rebound_sim::valkey::{Addr, AddressBook, Command, SyncSlots};
 
-fn host_and_port(names: Names<'_>, addr: Addr) -> String {
+fn host_and_port(names: DisplayNames<'_>, addr: Addr) -> String {
     names.address(addr).replacen(':', " ", 1)
 }
 
@@ -42,7 +42,7 @@ impl Describe for Command {
     clippy::wildcard_enum_match_arm,
     reason = "the codec prints all other commands"
 )]
-fn describe_special(command: Command, names: Names<'_>) -> Option<String> {
+fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String> {
     let name = command.kind().name();
     Some(match command {
         Command::MGet(key, more) => format!("MGET key:{key} and {more} more"),
@@ -111,7 +111,7 @@ fn sync_slots(message: SyncSlots) -> String {
     format!("CLUSTER SYNCSLOTS {what}")
 }
 
-fn sentinel_query(names: Names<'_>, query: sentinel::SentinelQuery) -> String {
+fn sentinel_query(names: DisplayNames<'_>, query: sentinel::SentinelQuery) -> String {
     match query {
         sentinel::SentinelQuery::IsPrimaryDown {
             primary,

@@ -2,11 +2,11 @@
 
 use super::join_names;
 use rebound_net::HostId;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::FaultKind;
 
 /// Lists the far ends of several faulty paths, telling cluster bus endpoints from client ports.
-pub(crate) fn ends(names: Names<'_>, to: &[HostId]) -> String {
+pub(crate) fn ends(names: DisplayNames<'_>, to: &[HostId]) -> String {
     let on_bus = |host: &HostId| names.end(*host) != names.host(*host);
     let (bus, own): (Vec<HostId>, Vec<HostId>) = to.iter().partition(|host| on_bus(host));
     let named = |hosts: &[HostId]| {

@@ -11,11 +11,11 @@ use std::fmt::Write;
 
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::sentinel;
 use rebound_sim::valkey::{
-    Addr, Elements, Epoch, FailoverEnd, FailoverState, Offset, Redirect, RedirectKind, ReplId,
-    ReplicationStatus, Reply, Role, Value, WriteId,
+    Addr, Epoch, FailoverEnd, FailoverState, Offset, Redirect, RedirectKind, ReplId,
+    ReplicationStatus, Reply, ReplyValuesRef, Role, Value, WriteId,
 };
 
 /// Formats a count with its noun: `1 redirect`, `2 redirects`.
@@ -80,7 +80,7 @@ impl Describe for Reply {
             Reply::Nil => append!(text, "nil"),
             Reply::Int(n) => append!(text, ":", itoa::Buffer::new().format(n)),
             Reply::Value(write) => append!(text, "the value of write ", write.0),
-            Reply::Array(n) | Reply::Elements(Elements { count: n, .. }) => {
+            Reply::Array(n) | Reply::Elements(ReplyValuesRef { count: n, .. }) => {
                 append!(text, "an array of ", u64::from(n))
             }
             Reply::Subscribed => append!(text, "the subscription's confirmation"),
@@ -101,7 +101,7 @@ impl Describe for Reply {
             } => append!(
                 text,
                 "\"",
-                BeliefText(belief, primary),
+                ReplicationStatusText(belief, primary),
                 ", offset ",
                 offset,
                 "\""
@@ -152,7 +152,7 @@ impl Describe for Addr {
     }
 }
 
-fn sentinel_reply(names: Names<'_>, answer: sentinel::SentinelReply) -> String {
+fn sentinel_reply(names: DisplayNames<'_>, answer: sentinel::SentinelReply) -> String {
     match answer {
         sentinel::SentinelReply::PrimaryDown { down, vote } => {
             let down = if down { "down" } else { "up" };
@@ -179,11 +179,11 @@ fn sentinel_reply(names: Names<'_>, answer: sentinel::SentinelReply) -> String {
 
 /// A node's own view of its state: `a replica of new, failover-in-progress, link down`.
 #[derive(Copy, Clone)]
-pub(super) struct BeliefText(pub ReplicationStatus, pub Option<Addr>);
+pub(super) struct ReplicationStatusText(pub ReplicationStatus, pub Option<Addr>);
 
-impl Describe for BeliefText {
+impl Describe for ReplicationStatusText {
     fn append_to(self, text: &mut TextWriter<'_>) {
-        let BeliefText(belief, primary) = self;
+        let ReplicationStatusText(belief, primary) = self;
         append!(text, RoleText(belief.role, primary));
         match belief.failover {
             FailoverState::NoFailover => {}
@@ -214,7 +214,7 @@ impl Describe for RoleText {
 
 /// Describes a change of the failover state.
 pub(super) fn failover(
-    names: Names<'_>,
+    names: DisplayNames<'_>,
     state: FailoverState,
     target: Option<Addr>,
     how: FailoverEnd,
@@ -261,7 +261,7 @@ pub(super) fn failover(
 
 /// Formats a Sentinel event as in Sentinel's log.
 pub(super) fn sentinel(
-    names: Names<'_>,
+    names: DisplayNames<'_>,
     what: sentinel::SentinelEvent,
     about: sentinel::InstanceId,
     epoch: u32,
@@ -331,10 +331,10 @@ mod tests {
         AddressBook, ClientType, Command, ErrorKind, NodeId, PauseKind, RedirectKind, WriteId,
     };
 
-    fn with_names(check: impl Fn(Names<'_>)) {
+    fn with_names(check: impl Fn(DisplayNames<'_>)) {
         let text = r#"{"name": "w", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
         let plan = rebound_sim::scenario::parse(text, "w.json").expect("a scenario");
-        check(Names::new(&plan));
+        check(DisplayNames::new(&plan));
     }
 
     #[test]

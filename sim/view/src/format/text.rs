@@ -2,11 +2,11 @@
 //! line than the model takes for its event.
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 
 /// An output buffer, with the names needed to describe hosts.
 pub(crate) struct TextWriter<'a> {
-    pub names: Names<'a>,
+    pub names: DisplayNames<'a>,
     pub buffer: &'a mut String,
 }
 
@@ -16,7 +16,7 @@ pub(crate) trait Describe: Sized {
     fn append_to(self, text: &mut TextWriter<'_>);
 
     /// Returns the description as a new string.
-    fn describe(self, names: Names<'_>) -> String {
+    fn describe(self, names: DisplayNames<'_>) -> String {
         let mut words = String::new();
         let buffer = &mut words;
         self.append_to(&mut TextWriter { names, buffer });

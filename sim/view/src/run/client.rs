@@ -8,7 +8,7 @@ use super::state::{ClientState, ClientSummary, CommandState};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::{ClientId, CommandOutcome};
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{CommandKind, NodeId};
 
 /// A client's connections, open commands and counters.
@@ -107,7 +107,7 @@ impl ClientView {
         }
     }
 
-    pub(super) fn state(&self, names: Names<'_>, client: ClientId) -> ClientState {
+    pub(super) fn state(&self, names: DisplayNames<'_>, client: ClientId) -> ClientState {
         ClientState {
             client: names.client(client),
             connected_to: self.connected_to(names, OPEN),
@@ -123,7 +123,7 @@ impl ClientView {
 
     /// Returns the text of [`ClientState`] without building it. A client can have thousands of open
     /// commands, and the text names only the first.
-    pub(super) fn describe(&self, names: Names<'_>) -> String {
+    pub(super) fn describe(&self, names: DisplayNames<'_>) -> String {
         let first = self.open().next().map(|command| command.state(names));
         let summary = ClientSummary {
             connected_to: &self.connected_to(names, OPEN),
@@ -135,7 +135,7 @@ impl ClientView {
         summary.to_string()
     }
 
-    fn connected_to(&self, names: Names<'_>, which: usize) -> Vec<String> {
+    fn connected_to(&self, names: DisplayNames<'_>, which: usize) -> Vec<String> {
         let there = self.hosts.iter();
         let there = there.filter(move |(_, counts)| counts[which] > 0);
         let mut to: Vec<_> = there.map(|(host, _)| names.host(*host)).collect();
@@ -149,7 +149,7 @@ impl ClientView {
 }
 
 impl CommandView {
-    fn state(&self, names: Names<'_>) -> CommandState {
+    fn state(&self, names: DisplayNames<'_>) -> CommandState {
         let now = match self.now {
             CommandStatus::Issued => "issued".to_owned(),
             CommandStatus::Passed(node) => format!("passed all gates of {}", names.node(node)),

@@ -6,12 +6,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::format;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualFailoverEnd, NodeId, SlotClaim};
 
 /// A node's cluster state, reconstructed from the trace.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Membership {
+pub(crate) struct ClusterMembershipView {
     /// Its slots and epoch. `None` outside cluster mode and for real servers.
     claim: Option<SlotClaim>,
     /// Its view of `cluster_state`.
@@ -69,7 +69,7 @@ impl PeerDecision {
     }
 }
 
-impl Membership {
+impl ClusterMembershipView {
     /// Applies a cluster event of node `own`. Returns `true` if the printed state may have changed.
     pub(super) fn on_event(&mut self, own: NodeId, what: ClusterEvent) -> bool {
         match what {
@@ -145,13 +145,13 @@ impl Membership {
 
     /// Resets the state after the process dies. The other nodes' flags survive.
     pub(super) fn on_death(&mut self) {
-        *self = Membership {
+        *self = ClusterMembershipView {
             flagged_by: std::mem::take(&mut self.flagged_by),
-            ..Membership::default()
+            ..ClusterMembershipView::default()
         };
     }
 
-    pub(super) fn state(&self, names: Names<'_>) -> Option<MemberState> {
+    pub(super) fn state(&self, names: DisplayNames<'_>) -> Option<MemberState> {
         let claim = self.claim?;
         let by = |wanted| {
             let those = self.flagged_by.iter();

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::network::FlightId;
+use super::network::SentMessageId;
 use rebound_engine::Time;
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{Addr, CommandKind, Gate, GateVerdict, NodeId};
@@ -54,7 +54,7 @@ pub(crate) enum AttemptKind {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Arrival {
     pub record: u64,
-    pub flight: Option<FlightId>,
+    pub flight: Option<SentMessageId>,
 }
 
 /// A command, tracked from its issue until the record after its end.

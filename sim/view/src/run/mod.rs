@@ -20,7 +20,7 @@ pub use node::{NodeView, RoleStatus};
 pub use state::{ClientState, CommandState, FaultState, NodeState, StateReport};
 
 pub(crate) use command::{Arrival, AttemptKind};
-pub(crate) use network::{DialId, FlightId, SentMessage};
+pub(crate) use network::{ConnectAttemptId, SentMessage, SentMessageId};
 
 use std::sync::{Arc, OnceLock};
 
@@ -29,8 +29,8 @@ use network::NetworkView;
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
-use rebound_sim::scenario::{HostRole, Names, Plan};
-use rebound_sim::trace::{Event, FaultKind, Record, Sending};
+use rebound_sim::scenario::{DisplayNames, HostRole, Plan};
+use rebound_sim::trace::{Event, FaultKind, OutgoingMessage, Record};
 use rebound_sim::valkey::{
     Behaviour, CommandKind, GateVerdict, Message, NodeId, Reply, ServerEvent,
 };
@@ -55,7 +55,7 @@ pub struct RunState {
     paths: Vec<PathFaultView>,
     network: NetworkView,
     changed: Vec<ChangedHost>,
-    links: RecordLinks,
+    links: RelatedTraceRecords,
 }
 
 /// An active fault on the path between two hosts.
@@ -78,7 +78,7 @@ pub enum ChangedHost {
 
 /// An application's command at a server's gates.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct GateAttempt {
+pub(crate) struct CommandAdmissionAttempt {
     pub number: u32,
     pub hops: u32,
     pub ask: AttemptKind,
@@ -86,13 +86,13 @@ pub(crate) struct GateAttempt {
 
 /// Links from the latest record to earlier records. Reset for every record.
 #[derive(Copy, Clone, Debug, Default)]
-struct RecordLinks {
+struct RelatedTraceRecords {
     /// For a gate decision: the command.
-    attempt: Option<GateAttempt>,
+    attempt: Option<CommandAdmissionAttempt>,
     /// For a delivery: the message.
-    arrived: Option<FlightId>,
+    arrived: Option<SentMessageId>,
     /// For the start or end of a connection attempt: the attempt.
-    dial: Option<DialId>,
+    dial: Option<ConnectAttemptId>,
     /// For a closed connection or a dead process: the number of messages lost.
     lost: usize,
     /// For a reply: the record number of the gate decision that produced it.
@@ -122,7 +122,7 @@ impl RunState {
             paths: Vec::new(),
             network: NetworkView::default(),
             changed: Vec::new(),
-            links: RecordLinks::default(),
+            links: RelatedTraceRecords::default(),
         }
     }
 
@@ -142,16 +142,16 @@ impl RunState {
     }
 
     /// Returns the names of the plan's hosts.
-    pub fn names(&self) -> Names<'_> {
+    pub fn names(&self) -> DisplayNames<'_> {
         self.plan.names()
     }
 
-    /// Returns [`Names::host`] from a cache, without allocating.
+    /// Returns [`DisplayNames::host`] from a cache, without allocating.
     pub(crate) fn host_name(&self, host: HostId) -> &str {
         let name = |host| self.names().host(HostId(host));
         let all = || (0..self.plan.hosts()).map(name).collect();
         let name = self.host_names.get_or_init(all).get(host.0 as usize);
-        name.map_or(Names::OPERATOR, String::as_str)
+        name.map_or(DisplayNames::OPERATOR, String::as_str)
     }
 
     /// Returns the plan being run.
@@ -189,17 +189,17 @@ impl RunState {
     }
 
     /// Returns the application's command, if the latest record is a gate decision about one.
-    pub(crate) fn attempt(&self) -> Option<GateAttempt> {
+    pub(crate) fn attempt(&self) -> Option<CommandAdmissionAttempt> {
         self.links.attempt
     }
 
     /// Returns the message that the latest record delivers, if its sending was observed.
-    pub(crate) fn arrived(&self) -> Option<FlightId> {
+    pub(crate) fn arrived(&self) -> Option<SentMessageId> {
         self.links.arrived
     }
 
     /// Returns the connection attempt that the latest record starts or ends.
-    pub(crate) fn dial(&self) -> Option<DialId> {
+    pub(crate) fn dial(&self) -> Option<ConnectAttemptId> {
         self.links.dial
     }
 
@@ -220,12 +220,12 @@ impl RunState {
 
     /// Returns the undelivered messages in send order, with `true` for those that are lost rather
     /// than in flight.
-    pub(crate) fn undelivered(&self) -> Vec<(Sending, bool)> {
+    pub(crate) fn undelivered(&self) -> Vec<(OutgoingMessage, bool)> {
         self.network.undelivered()
     }
 
     /// Tracks a sent message. Returns its ID, and `false` if it is already known to be lost.
-    pub(crate) fn sent(&mut self, sending: &Sending) -> (FlightId, bool) {
+    pub(crate) fn sent(&mut self, sending: &OutgoingMessage) -> (SentMessageId, bool) {
         self.network.send(sending)
     }
 
@@ -430,7 +430,7 @@ impl RunState {
             && let Some(command) = client.command_mut(number)
         {
             let ask = command.on_gate(now, node, kind, verdict);
-            self.links.attempt = Some(GateAttempt {
+            self.links.attempt = Some(CommandAdmissionAttempt {
                 number,
                 hops: command.hops,
                 ask,

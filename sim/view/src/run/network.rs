@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use rebound_net::{ConnId, HostId};
-use rebound_sim::trace::Sending;
+use rebound_sim::trace::OutgoingMessage;
 
 /// A message's sequence number among all messages of the run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FlightId(pub u32);
+pub(crate) struct SentMessageId(pub u32);
 
 /// A connection attempt's sequence number among all attempts of the run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct DialId(pub u32);
+pub(crate) struct ConnectAttemptId(pub u32);
 
 /// An established or pending connection.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct ConnectionView {
-    pub dial: DialId,
+    pub dial: ConnectAttemptId,
     pub to: HostId,
     pub established: bool,
 }
@@ -24,8 +24,8 @@ pub(crate) struct ConnectionView {
 /// A message that has been sent.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct SentMessage {
-    pub id: FlightId,
-    pub sending: Sending,
+    pub id: SentMessageId,
+    pub sending: OutgoingMessage,
 }
 
 /// One direction of a connection, identified by its sender.
@@ -46,8 +46,8 @@ pub(crate) struct NetworkView {
 }
 
 impl NetworkView {
-    pub(super) fn dial(&mut self, conn: ConnId, from: HostId, to: HostId) -> DialId {
-        let dial = DialId(self.dials);
+    pub(super) fn dial(&mut self, conn: ConnId, from: HostId, to: HostId) -> ConnectAttemptId {
+        let dial = ConnectAttemptId(self.dials);
         self.dials += 1;
         let connection = ConnectionView {
             dial,
@@ -119,8 +119,8 @@ impl NetworkView {
     }
 
     /// Tracks a sent message. Returns its ID, and `false` if its connection is already closed.
-    pub(super) fn send(&mut self, sending: &Sending) -> (FlightId, bool) {
-        let id = FlightId(self.sendings);
+    pub(super) fn send(&mut self, sending: &OutgoingMessage) -> (SentMessageId, bool) {
+        let id = SentMessageId(self.sendings);
         self.sendings += 1;
         let flight = SentMessage {
             id,
@@ -150,7 +150,7 @@ impl NetworkView {
     }
 
     /// Returns the undelivered messages in send order, with `true` for those that are lost.
-    pub(crate) fn undelivered(&self) -> Vec<(Sending, bool)> {
+    pub(crate) fn undelivered(&self) -> Vec<(OutgoingMessage, bool)> {
         let lost = self.lost.iter().map(|flight| (flight.sending, true));
         let in_flight = self.in_flight.values().flatten();
         let in_flight = in_flight.map(|flight| (flight.sending, false));

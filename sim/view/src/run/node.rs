@@ -1,11 +1,11 @@
 //! A node's state, reconstructed from the trace.
 
-use super::cluster::Membership;
+use super::cluster::ClusterMembershipView;
 use super::state::{FaultState, NodeState};
 use crate::format;
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{
     Addr, Behaviour, FailoverState, GateVerdict, LinkState, NodeId, ProcessEvent, ReplId, Role,
@@ -33,7 +33,7 @@ pub struct NodeView {
     pub failover: FailoverState,
     /// The failover's target.
     pub target: Option<Addr>,
-    pub(super) membership: Membership,
+    pub(super) membership: ClusterMembershipView,
     /// The sender of each postponed command.
     pub held: Vec<HostId>,
     /// `true` while a shutdown pauses writes until the replicas have caught up.
@@ -72,7 +72,7 @@ impl NodeView {
             before: None,
             failover: FailoverState::NoFailover,
             target: None,
-            membership: Membership::default(),
+            membership: ClusterMembershipView::default(),
             held: Vec::new(),
             shuts_down: false,
             loading: false,
@@ -201,7 +201,7 @@ impl NodeView {
             .retain(|(kind, _)| !matches!(kind, FaultKind::Pause | FaultKind::Slow));
     }
 
-    pub(super) fn state(&self, names: Names<'_>, node: NodeId) -> NodeState {
+    pub(super) fn state(&self, names: DisplayNames<'_>, node: NodeId) -> NodeState {
         let link = self.is.link.name();
         NodeState {
             node: names.node(node).to_owned(),

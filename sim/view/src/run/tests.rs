@@ -8,9 +8,9 @@ use rebound_sim::client::{ClientEvent, CommandOutcome, ReadResult, WriteRange, W
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
     Addr, ClusterEvent, CommandKind, FailoverState, Gate, GateVerdict, Redirect, RedirectKind,
-    ReplicationStatus, Request, ServerEvent, Tag, WriteId,
+    ReplicationStatus, Request, RequestTag, ServerEvent, WriteId,
 };
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 fn plan(name: &str) -> Arc<Plan> {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -21,7 +21,7 @@ fn plan(name: &str) -> Arc<Plan> {
 
 fn trace(plan: &Arc<Plan>, behaviour: &'static Behaviour, seed: u64) -> Vec<Record> {
     let mut records = Vec::new();
-    Runner::new(plan.clone(), behaviour).run(seed, &mut records);
+    ScenarioRunner::new(plan.clone(), behaviour).run(seed, &mut records);
     records
 }
 
@@ -206,7 +206,7 @@ fn gate(node: u16, command: u32, verdict: GateVerdict) -> Event {
 
 fn redirect(command: u32) -> Message {
     Message::Reply {
-        tag: Tag::command(command),
+        tag: RequestTag::command(command),
         reply: Reply::Redirect(Redirect {
             kind: RedirectKind::Redirect,
             to: Addr(1),
@@ -300,7 +300,7 @@ fn only_the_node_that_postponed_a_command_resumes_it() {
 
 #[test]
 fn messages_to_a_dead_process_are_lost() {
-    let sending = |message| Sending {
+    let sending = |message| OutgoingMessage {
         at: Time::ZERO,
         conn: CONN,
         from: APP,
@@ -308,7 +308,7 @@ fn messages_to_a_dead_process_are_lost() {
         message,
     };
     let ping = Message::Request(Request {
-        tag: Tag::command(7),
+        tag: RequestTag::command(7),
         command: rebound_sim::valkey::Command::Ping,
     });
     let mut run = small();
@@ -322,7 +322,7 @@ fn messages_to_a_dead_process_are_lost() {
         to: OLD,
     };
     play(&mut run, &[crash]);
-    let lost: Vec<FlightId> = run.lost().iter().map(|flight| flight.id).collect();
+    let lost: Vec<SentMessageId> = run.lost().iter().map(|flight| flight.id).collect();
     assert_eq!(lost, [first]);
     // The sender does not know yet.
     let (_, can_arrive) = run.sent(&sending(ping));

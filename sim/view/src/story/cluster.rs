@@ -1,13 +1,13 @@
 //! Story sentences for cluster events.
 
 use crate::format;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, ErrorKind, ManualFailoverEnd, MigrationStep, NodeId, SlotRange,
 };
 
 /// Returns the sentence that follows the node's name.
-pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> String {
+pub(super) fn event(names: DisplayNames<'_>, node: NodeId, what: ClusterEvent) -> String {
     match what {
         ClusterEvent::PossiblyFailing { peer } => {
             format!(
@@ -170,7 +170,7 @@ mod tests {
         let text =
             format!(r#"{{"name": "test", "nodes": [{nodes}], "clients": [{{"name": "app"}}]}}"#);
         let plan = parse(&text, "test.json").expect("right");
-        let names = Names::new(&plan);
+        let names = DisplayNames::new(&plan);
         let moved = |to| ClusterEvent::SlotsMoved {
             to,
             epoch: 5,

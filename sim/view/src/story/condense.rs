@@ -15,7 +15,7 @@ use crate::run::{AttemptKind, RunState};
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, ServerEvent};
 
@@ -23,7 +23,7 @@ use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, ServerEvent};
 pub(crate) const REDIRECTS_SHOWN: u32 = 4;
 
 /// The folding decision for one record.
-pub(super) enum RecordAction {
+pub(super) enum StoryFoldDecision {
     Show,
     Omit,
     /// Defers the line until the command ends or another line is shown.
@@ -64,7 +64,7 @@ fn is_long(kind: CommandKind, took: Duration) -> bool {
 
 /// The deferred lines and the counts of folded events.
 #[derive(Clone, Default)]
-pub(super) struct Condenser {
+pub(super) struct RepeatedEventFolder {
     /// Commands whose redirects have begun to be folded.
     chains: BTreeMap<(ClientId, u32), FoldedRedirects>,
     served: BTreeMap<ClientId, FoldedCommands>,
@@ -72,11 +72,11 @@ pub(super) struct Condenser {
     greeted: BTreeSet<(ClientId, CommandKind)>,
 }
 
-impl Condenser {
-    pub(super) fn action(&mut self, record: &Record, run: &RunState) -> RecordAction {
+impl RepeatedEventFolder {
+    pub(super) fn action(&mut self, record: &Record, run: &RunState) -> StoryFoldDecision {
         match record.event {
             Event::Client(client, ClientEvent::Issued { command, .. }) => {
-                RecordAction::Defer(client, command)
+                StoryFoldDecision::Defer(client, command)
             }
             Event::Client(
                 client,
@@ -89,7 +89,7 @@ impl Condenser {
                     ..
                 },
             ) if self.held.contains_key(&(client, command)) && !is_long(kind, took) => {
-                RecordAction::CountServed(client, command)
+                StoryFoldDecision::CountServed(client, command)
             }
             Event::Client(
                 client,
@@ -101,7 +101,9 @@ impl Condenser {
                     bounce: true,
                     ..
                 },
-            ) if hops > REDIRECTS_SHOWN => RecordAction::CountRedirect(client, command, from, to),
+            ) if hops > REDIRECTS_SHOWN => {
+                StoryFoldDecision::CountRedirect(client, command, from, to)
+            }
             Event::Node(
                 _,
                 ServerEvent::Gate {
@@ -112,14 +114,14 @@ impl Condenser {
                 },
             ) => match run.client_at(peer) {
                 Some(client) => self.client_gate(client, command, verdict, run),
-                None if verdict == GateVerdict::Passed => RecordAction::Omit,
-                None => RecordAction::Show,
+                None if verdict == GateVerdict::Passed => StoryFoldDecision::Omit,
+                None => StoryFoldDecision::Show,
             },
             Event::Net(TcpEvent::Dialled { from, .. } | TcpEvent::Connected { from, .. }) => {
                 if self.in_chain(run.client_at(from)) {
-                    RecordAction::Omit
+                    StoryFoldDecision::Omit
                 } else {
-                    RecordAction::Show
+                    StoryFoldDecision::Show
                 }
             }
             Event::Net(TcpEvent::Closed {
@@ -127,11 +129,11 @@ impl Condenser {
                 how: CloseReason::Fin,
                 ..
             }) => match run.client_at(from) {
-                Some(client) if run.stalled(client).is_none() => RecordAction::Omit,
-                Some(_) | None => RecordAction::Show,
+                Some(client) if run.stalled(client).is_none() => StoryFoldDecision::Omit,
+                Some(_) | None => StoryFoldDecision::Show,
             },
             Event::Client(_, ClientEvent::Element { .. } | ClientEvent::Heard { .. })
-            | Event::Node(_, ServerEvent::Published { .. }) => RecordAction::Omit,
+            | Event::Node(_, ServerEvent::Published { .. }) => StoryFoldDecision::Omit,
             Event::Client(
                 _,
                 ClientEvent::Ended { .. }
@@ -156,7 +158,7 @@ impl Condenser {
                 | ServerEvent::Operator { .. },
             )
             | Event::Sentinel { .. }
-            | Event::Fault { .. } => RecordAction::Show,
+            | Event::Fault { .. } => StoryFoldDecision::Show,
         }
     }
 
@@ -166,33 +168,35 @@ impl Condenser {
         kind: CommandKind,
         verdict: GateVerdict,
         run: &RunState,
-    ) -> RecordAction {
+    ) -> StoryFoldDecision {
         match (verdict, run.attempt()) {
             (GateVerdict::Passed, Some(attempt)) => {
                 let held = self.held.contains_key(&(client, attempt.number));
                 match attempt.ask {
                     AttemptKind::First | AttemptKind::Part if attempt.hops == 0 && held => {
-                        RecordAction::Defer(client, attempt.number)
+                        StoryFoldDecision::Defer(client, attempt.number)
                     }
-                    AttemptKind::Part => RecordAction::Omit,
+                    AttemptKind::Part => StoryFoldDecision::Omit,
                     AttemptKind::First | AttemptKind::Again | AttemptKind::Resumed => {
-                        RecordAction::Show
+                        StoryFoldDecision::Show
                     }
                 }
             }
             // Not an application's command, so it is part of the connection handshake.
             (GateVerdict::Passed, None) => {
                 if self.greeted.insert((client, kind)) {
-                    RecordAction::Show
+                    StoryFoldDecision::Show
                 } else {
-                    RecordAction::Omit
+                    StoryFoldDecision::Omit
                 }
             }
-            (GateVerdict::Redirected(..), _) if self.in_chain(Some(client)) => RecordAction::Omit,
+            (GateVerdict::Redirected(..), _) if self.in_chain(Some(client)) => {
+                StoryFoldDecision::Omit
+            }
             (
                 GateVerdict::Redirected(..) | GateVerdict::Postponed(_) | GateVerdict::Rejected(..),
                 _,
-            ) => RecordAction::Show,
+            ) => StoryFoldDecision::Show,
         }
     }
 
@@ -233,7 +237,7 @@ impl Condenser {
         (client, command): (ClientId, u32),
         (from, to): (NodeId, Addr),
         at: Time,
-        names: Names<'_>,
+        names: DisplayNames<'_>,
         line: impl FnOnce() -> StoryLine,
     ) {
         let skipped = self.chains.entry((client, command)).or_default();

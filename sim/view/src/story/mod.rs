@@ -18,15 +18,15 @@ use serde::{Deserialize, Serialize};
 use crate::format::TextWriter;
 use crate::run::RunState;
 pub(crate) use condense::REDIRECTS_SHOWN;
-use condense::{Condenser, RecordAction};
+use condense::{RepeatedEventFolder, StoryFoldDecision};
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
-use rebound_sim::scenario::{HostRole, Names, escape};
+use rebound_sim::scenario::{DisplayNames, HostRole, escape};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, ServerEvent};
-use sentences::SentenceWriter;
+use sentences::EventSentenceWriter;
 pub(crate) use sentences::is_handshake;
 pub use sink::{LineSink, StorySink};
 use strum::{EnumCount, IntoStaticStr, VariantArray};
@@ -124,7 +124,7 @@ impl StoryFilter {
         }
     }
 
-    fn accepts(&self, at: Time, scope: &EventScope, names: Names<'_>) -> bool {
+    fn accepts(&self, at: Time, scope: &EventScope, names: DisplayNames<'_>) -> bool {
         let hosts = [Some(scope.who), scope.other];
         at >= self.from
             && at < self.until
@@ -136,7 +136,7 @@ impl StoryFilter {
         &self,
         kind: StoryKind,
         hosts: impl Iterator<Item = HostId> + Clone,
-        names: Names<'_>,
+        names: DisplayNames<'_>,
     ) -> bool {
         let at_node = |node: &NodeId| {
             let mut hosts = hosts.clone();
@@ -216,7 +216,7 @@ impl Default for LineBuffer {
 /// point.
 #[derive(Clone, Default)]
 pub struct Story {
-    condenser: Condenser,
+    condenser: RepeatedEventFolder,
     line_buffer: LineBuffer,
 }
 
@@ -318,24 +318,24 @@ impl Story {
         // events instead.
         let counts = filter.kinds.contains(&StoryKind::Command);
         match action {
-            RecordAction::Omit if counts || !concerns_client(run, scope) => return Vec::new(),
-            RecordAction::Defer(client, command) if counts => {
+            StoryFoldDecision::Omit if counts || !concerns_client(run, scope) => return Vec::new(),
+            StoryFoldDecision::Defer(client, command) if counts => {
                 let line = new_line(run, record, scope, true);
                 self.condenser.defer(client, command, line);
                 return Vec::new();
             }
-            RecordAction::CountServed(client, command) => {
+            StoryFoldDecision::CountServed(client, command) => {
                 self.condenser.count_served(client, command, record.at);
                 return Vec::new();
             }
-            RecordAction::CountRedirect(client, command, from, to) => {
+            StoryFoldDecision::CountRedirect(client, command, from, to) => {
                 let line = || new_line(run, record, scope, true);
                 let (whose, hop) = ((client, command), (from, to));
                 self.condenser
                     .count_redirect(whose, hop, record.at, run.names(), line);
                 return Vec::new();
             }
-            RecordAction::Omit | RecordAction::Defer(..) | RecordAction::Show => {}
+            StoryFoldDecision::Omit | StoryFoldDecision::Defer(..) | StoryFoldDecision::Show => {}
         }
         let mut lines = self.finish(run);
         lines.push(new_line(run, record, scope, true));
@@ -352,7 +352,7 @@ fn concerns_client(run: &RunState, scope: &EventScope) -> bool {
     hosts.any(|host| run.client_at(host).is_some())
 }
 
-fn scope(names: Names<'_>, event: &Event) -> EventScope {
+fn scope(names: DisplayNames<'_>, event: &Event) -> EventScope {
     let is_node = |host: HostId| matches!(names.role(host), HostRole::Node(_));
     let node_host = |node: NodeId| HostId(u32::from(node.0));
     let client_host = |client: ClientId| names.client_host(client);
@@ -489,7 +489,7 @@ fn write_line(
         | Event::Fault { .. } => (None, false),
     };
     let names = run.names();
-    let writer = SentenceWriter {
+    let writer = EventSentenceWriter {
         names,
         run,
         condensed,

@@ -1,10 +1,10 @@
 //! Story sentences for process events: loading, shutdown and address changes.
 
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{LoadedFrom, ProcessEvent};
 
 /// Returns the sentence that follows the node's name.
-pub(super) fn event(names: Names<'_>, what: ProcessEvent) -> String {
+pub(super) fn event(names: DisplayNames<'_>, what: ProcessEvent) -> String {
     match what {
         ProcessEvent::Loads { from, takes } => {
             let what = match from {

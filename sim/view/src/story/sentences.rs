@@ -1,11 +1,11 @@
 //! Story sentences for network, node and fault events.
 
 use super::{cluster, process};
-use crate::format::{self, BeliefText, Describe, RoleText, TextWriter, append};
-use crate::run::{AttemptKind, GateAttempt, NodeView, RoleStatus, RunState};
+use crate::format::{self, Describe, ReplicationStatusText, RoleText, TextWriter, append};
+use crate::run::{AttemptKind, CommandAdmissionAttempt, NodeView, RoleStatus, RunState};
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, TcpEvent};
-use rebound_sim::scenario::{Action, Names, Plan};
+use rebound_sim::scenario::{Action, DisplayNames, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{
     Behaviour, Command, CommandKind, ErrorKind, FailoverState, Flags, Gate, GateVerdict, Message,
@@ -16,15 +16,15 @@ use rebound_sim::valkey::{
 pub(super) const SLOW: Duration = Duration::millis(5);
 
 /// The context for wording one record.
-pub(super) struct SentenceWriter<'r> {
-    pub names: Names<'r>,
+pub(super) struct EventSentenceWriter<'r> {
+    pub names: DisplayNames<'r>,
     /// The state after the record.
     pub run: &'r RunState,
     /// Omits minor details.
     pub condensed: bool,
 }
 
-impl SentenceWriter<'_> {
+impl EventSentenceWriter<'_> {
     /// Appends the sentence that follows the subject's name.
     pub(super) fn append_to(&self, record: &Record, text: &mut TextWriter<'_>) {
         match record.event {
@@ -198,7 +198,7 @@ impl SentenceWriter<'_> {
 
     /// Appends the clause that introduces a gate decision.
     fn attempt(&self, name: &str, peer: &str, text: &mut TextWriter<'_>) {
-        let Some(GateAttempt { number, ask, .. }) = self.run.attempt() else {
+        let Some(CommandAdmissionAttempt { number, ask, .. }) = self.run.attempt() else {
             return append!(text, "handles ", name, " from ", peer);
         };
         match ask {
@@ -221,7 +221,7 @@ impl SentenceWriter<'_> {
         text: &mut TextWriter<'_>,
     ) {
         let (node, name) = (self.run.node(id), self.names.node(id));
-        let is = BeliefText(belief, node.is.primary);
+        let is = ReplicationStatusText(belief, node.is.primary);
         match verdict {
             GateVerdict::Passed => append!(text, ": it passes all gates"),
             GateVerdict::Redirected(gate, to) => {

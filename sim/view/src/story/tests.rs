@@ -8,8 +8,8 @@ use rebound_net::{CloseReason, ConnId, TcpEvent};
 use rebound_sim::client::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_sim::valkey::{
     Addr, Behaviour, Command, CommandKind, ErrorKind, FailoverEnd, FailoverState, Gate,
-    GateVerdict, LinkState, Message, RedirectKind, ReplId, ReplicationStatus, Reply, Request, Role,
-    ServerEvent, Tag, WriteId,
+    GateVerdict, LinkState, Message, RedirectKind, ReplId, ReplicationStatus, Reply, Request,
+    RequestTag, Role, ServerEvent, WriteId,
 };
 
 const OLD: NodeId = NodeId(0);
@@ -352,12 +352,12 @@ fn a_slow_command_is_not_folded() {
 fn acknowledgements_and_repetitions_are_left_out() {
     let request = |command| {
         Message::Request(Request {
-            tag: Tag::own(0),
+            tag: RequestTag::own(0),
             command,
         })
     };
     let reply = |reply| Message::Reply {
-        tag: Tag::own(0),
+        tag: RequestTag::own(0),
         reply,
     };
     let delivered = |from, to, message| {

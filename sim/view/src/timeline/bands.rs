@@ -1,43 +1,43 @@
 //! Bands: the intervals during which a node or Sentinel is in some state.
 
-use super::data::{Band, BandKind};
+use super::data::{StateBandKind, TimelineStateBand};
 use super::templates::TemplateInterner;
 use crate::format;
 use crate::run::{NodeState, NodeView};
 use rebound_engine::Time;
 use rebound_sim::check::Shard;
-use rebound_sim::scenario::Names;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{FailoverState, LinkState, NodeId};
 
 /// A band that has not ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct OpenBand {
-    kind: BandKind,
+struct OpenStateBand {
+    kind: StateBandKind,
     since: Time,
     words: String,
     /// The peak number of postponed commands during the band.
     peak_postponed: u64,
 }
 
-impl OpenBand {
-    fn is(&self, kind: BandKind, words: &str) -> bool {
+impl OpenStateBand {
+    fn is(&self, kind: StateBandKind, words: &str) -> bool {
         // The number of postponed commands changes constantly and must not split the band.
-        self.kind == kind && (kind == BandKind::Holding || self.words == words)
+        self.kind == kind && (kind == StateBandKind::Holding || self.words == words)
     }
 }
 
 /// The bands of all lanes.
-pub(super) struct BandTracker {
+pub(super) struct StateBandTracker {
     /// Indexed by lane.
-    open: Vec<Vec<OpenBand>>,
+    open: Vec<Vec<OpenStateBand>>,
     /// For each shard with several writable nodes: those nodes, and the start of the overlap.
     writers: Vec<(Shard, Vec<NodeId>, Time)>,
-    closed: Vec<(u32, OpenBand, Time)>,
+    closed: Vec<(u32, OpenStateBand, Time)>,
 }
 
-impl BandTracker {
-    pub(super) fn new(lanes: usize) -> BandTracker {
-        BandTracker {
+impl StateBandTracker {
+    pub(super) fn new(lanes: usize) -> StateBandTracker {
+        StateBandTracker {
             open: vec![Vec::new(); lanes],
             writers: Vec::new(),
             closed: Vec::new(),
@@ -58,7 +58,7 @@ impl BandTracker {
     pub(super) fn set_bands(
         &mut self,
         lane: u32,
-        wanted: Vec<(BandKind, String)>,
+        wanted: Vec<(StateBandKind, String)>,
         postponed: u64,
         at: Time,
     ) {
@@ -73,7 +73,7 @@ impl BandTracker {
         }
         for (kind, words) in wanted {
             if !kept.iter().any(|open| open.is(kind, &words)) {
-                kept.push(OpenBand {
+                kept.push(OpenStateBand {
                     kind,
                     since: at,
                     words,
@@ -90,7 +90,7 @@ impl BandTracker {
         shard: Shard,
         accepting: &[NodeId],
         at: Time,
-        names: Names<'_>,
+        names: DisplayNames<'_>,
     ) {
         if let Some(place) = self.writers.iter().position(|(of, ..)| *of == shard) {
             if self.writers[place].1 == accepting {
@@ -104,7 +104,13 @@ impl BandTracker {
         }
     }
 
-    fn close_overlap(&mut self, writers: &[NodeId], since: Time, until: Time, names: Names<'_>) {
+    fn close_overlap(
+        &mut self,
+        writers: &[NodeId],
+        since: Time,
+        until: Time,
+        names: DisplayNames<'_>,
+    ) {
         if since == until {
             return;
         }
@@ -116,8 +122,8 @@ impl BandTracker {
             } else {
                 "accept"
             };
-            let open = OpenBand {
-                kind: BandKind::TwoPrimaries,
+            let open = OpenStateBand {
+                kind: StateBandKind::TwoPrimaries,
                 since,
                 words: format!("{} {verb} writes, too", format::join_names(&others)),
                 peak_postponed: 0,
@@ -129,9 +135,9 @@ impl BandTracker {
     pub(super) fn finish(
         mut self,
         end: Time,
-        names: Names<'_>,
+        names: DisplayNames<'_>,
         texts: &mut TemplateInterner,
-    ) -> Vec<Band> {
+    ) -> Vec<TimelineStateBand> {
         for (_, writers, since) in std::mem::take(&mut self.writers) {
             self.close_overlap(&writers, since, end, names);
         }
@@ -144,14 +150,14 @@ impl BandTracker {
             .closed
             .into_iter()
             .map(|(lane, open, until)| {
-                let words = if open.kind != BandKind::Holding {
+                let words = if open.kind != StateBandKind::Holding {
                     open.words
                 } else if open.peak_postponed == 1 {
                     "1 command postponed".to_owned()
                 } else {
                     format!("up to {} commands postponed", open.peak_postponed)
                 };
-                Band {
+                TimelineStateBand {
                     lane,
                     kind: open.kind,
                     from: open.since.nanos(),
@@ -166,7 +172,7 @@ impl BandTracker {
 }
 
 /// Returns the kind and label of each band that a node's state calls for.
-fn node_bands(node: &NodeView, state: &NodeState) -> Vec<(BandKind, String)> {
+fn node_bands(node: &NodeView, state: &NodeState) -> Vec<(StateBandKind, String)> {
     let mut bands = Vec::new();
     let of = |role: &str| match &state.replica_of {
         Some(primary) => format!("{role} of {primary}"),
@@ -175,15 +181,18 @@ fn node_bands(node: &NodeView, state: &NodeState) -> Vec<(BandKind, String)> {
     bands.push(if node.up {
         match node.is.link {
             LinkState::None => primary(state),
-            LinkState::Up => (BandKind::Replica, of("replica")),
+            LinkState::Up => (StateBandKind::Replica, of("replica")),
             LinkState::Sync => (
-                BandKind::Synchronizing,
+                StateBandKind::Synchronizing,
                 format!("{}, synchronizing", of("replica")),
             ),
-            LinkState::Down => (BandKind::LinkDown, format!("{}, link down", of("replica"))),
+            LinkState::Down => (
+                StateBandKind::LinkDown,
+                format!("{}, link down", of("replica")),
+            ),
         }
     } else {
-        (BandKind::Absent, "down".to_owned())
+        (StateBandKind::Absent, "down".to_owned())
     });
     let towards = match &state.target {
         Some(target) => format!("{} to {target}", state.failover),
@@ -191,37 +200,37 @@ fn node_bands(node: &NodeView, state: &NodeState) -> Vec<(BandKind, String)> {
     };
     match node.failover {
         FailoverState::NoFailover => {}
-        FailoverState::WaitForSync => bands.push((BandKind::WaitingForSync, towards)),
-        FailoverState::InProgress => bands.push((BandKind::InProgress, towards)),
+        FailoverState::WaitForSync => bands.push((StateBandKind::WaitingForSync, towards)),
+        FailoverState::InProgress => bands.push((StateBandKind::InProgress, towards)),
     }
     if node.manual_failover() {
         bands.push((
-            BandKind::ManualFailover,
+            StateBandKind::ManualFailover,
             "manual failover: writes paused".to_owned(),
         ));
     }
     if let Some(cluster) = &state.cluster {
         let election = cluster.election.clone();
-        bands.extend(election.map(|words| (BandKind::Election, words)));
+        bands.extend(election.map(|words| (StateBandKind::Election, words)));
         bands.extend(
             cluster
                 .describe_flags()
-                .map(|words| (BandKind::Doubted, words)),
+                .map(|words| (StateBandKind::Doubted, words)),
         );
     }
     if state.postponed > 0 {
-        bands.push((BandKind::Holding, String::new()));
+        bands.push((StateBandKind::Holding, String::new()));
     }
     for fault in &state.faults {
-        bands.push((BandKind::Fault, fault.words.clone()));
+        bands.push((StateBandKind::Fault, fault.words.clone()));
     }
     bands
 }
 
 /// Returns a primary's band, which in a cluster also shows its slots and epoch.
-fn primary(state: &NodeState) -> (BandKind, String) {
+fn primary(state: &NodeState) -> (StateBandKind, String) {
     let Some(cluster) = &state.cluster else {
-        return (BandKind::Primary, "primary".to_owned());
+        return (StateBandKind::Primary, "primary".to_owned());
     };
     let slots = match cluster.slots {
         0 => "no slots".to_owned(),
@@ -230,11 +239,11 @@ fn primary(state: &NodeState) -> (BandKind, String) {
     match &cluster.down {
         None => {
             let words = format!("primary, {slots}, epoch {}", cluster.epoch);
-            (BandKind::Primary, words)
+            (StateBandKind::Primary, words)
         }
         Some(why) => {
             let words = format!("primary, cluster down: {why}");
-            (BandKind::PrimaryDown, words)
+            (StateBandKind::PrimaryDown, words)
         }
     }
 }

@@ -20,7 +20,7 @@ pub struct Timeline {
     /// The number of events in the window that were dropped by the size limit.
     pub left_out: u64,
     /// Nodes, then clients, then Sentinels, then the operator.
-    pub lanes: Vec<Lane>,
+    pub lanes: Vec<TimelineLane>,
     /// The names of event kinds, indexed by [`EventColumns::kind`].
     pub kinds: Vec<&'static str>,
     /// The names of message classes, indexed by [`EventColumns::class`].
@@ -32,9 +32,9 @@ pub struct Timeline {
     /// The state of each host over time, as text.
     pub states: StateColumns,
     /// The state intervals of nodes and Sentinels.
-    pub bands: Vec<Band>,
+    pub bands: Vec<TimelineStateBand>,
     /// Messages that never arrived.
-    pub undelivered: Vec<Undelivered>,
+    pub undelivered: Vec<UndeliveredMessage>,
     /// The findings, most important first.
     pub findings: Vec<FindingMark>,
 }
@@ -69,11 +69,11 @@ impl TimeWindow {
 
 /// The horizontal track of one host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Lane {
+pub struct TimelineLane {
     /// The host's name.
     pub name: String,
     /// The host's kind.
-    pub kind: LaneKind,
+    pub kind: TimelineLaneKind,
     /// For a flagged client, the index of its first finding in [`Timeline::findings`].
     pub flagged: Option<u32>,
 }
@@ -81,7 +81,7 @@ pub struct Lane {
 /// The kind of host that a lane shows.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum LaneKind {
+pub enum TimelineLaneKind {
     /// A server.
     Node,
     /// A client.
@@ -270,11 +270,11 @@ impl StateColumns {
 
 /// An interval during which a node or Sentinel is in one state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Band {
+pub struct TimelineStateBand {
     /// The host's lane.
     pub lane: u32,
     /// The state.
-    pub kind: BandKind,
+    pub kind: StateBandKind,
     /// The start, in nanoseconds.
     pub from: u64,
     /// The end, in nanoseconds.
@@ -283,10 +283,10 @@ pub struct Band {
     pub text: u32,
 }
 
-/// The state that a [`Band`] shows.
+/// The state that a [`TimelineStateBand`] shows.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum BandKind {
+pub enum StateBandKind {
     /// A primary.
     Primary,
     /// A primary that considers its cluster down and answers `-CLUSTERDOWN`.
@@ -321,7 +321,7 @@ pub enum BandKind {
 
 /// A message that never arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Undelivered {
+pub struct UndeliveredMessage {
     /// The send time, in nanoseconds.
     pub at: u64,
     /// The sender's lane.

@@ -5,7 +5,7 @@ use super::templates::fill_template;
 
 /// The first event that two runs of one seed do not share.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Divergence {
+pub struct RunDivergence {
     /// The time of the earlier of the two differing events, in nanoseconds.
     pub at: u64,
     /// The next event of the first run, or `None` if it has ended.
@@ -25,15 +25,15 @@ pub struct EventSummary {
     pub what: String,
 }
 
-impl Divergence {
+impl RunDivergence {
     /// Compares the events of two timelines. Returns `None` if they are equal.
-    pub fn find(one: &Timeline, other: &Timeline) -> Option<Divergence> {
+    pub fn find(one: &Timeline, other: &Timeline) -> Option<RunDivergence> {
         let (mut one, mut other) = (one.summaries(), other.summaries());
         loop {
             let (one, other) = (one.next(), other.next());
             if one != other {
                 let times = [&one, &other].into_iter().flatten().map(|event| event.at);
-                return Some(Divergence {
+                return Some(RunDivergence {
                     at: times.min()?,
                     one,
                     other,

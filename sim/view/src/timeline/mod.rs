@@ -14,17 +14,18 @@ mod templates;
 mod tests;
 
 pub use data::{
-    Band, BandKind, CommandProgress, EventColumns, FindingMark, Lane, LaneKind, MessageClass,
-    StateColumns, TextTable, TimeWindow, Timeline, Undelivered,
+    CommandProgress, EventColumns, FindingMark, MessageClass, StateBandKind, StateColumns,
+    TextTable, TimeWindow, Timeline, TimelineLane, TimelineLaneKind, TimelineStateBand,
+    UndeliveredMessage,
 };
-pub use divergence::{Divergence, EventSummary};
+pub use divergence::{EventSummary, RunDivergence};
 
 use std::sync::Arc;
 
 use crate::format::Describe;
 use crate::run::{ChangedHost, RunState};
 use crate::story::{self, StoryKind, is_handshake};
-use bands::BandTracker;
+use bands::StateBandTracker;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::check::PrimaryTracker;
@@ -32,7 +33,7 @@ use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::sentinel::SentinelId;
-use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
+use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, NodeId, Reply};
 
 use sentinel::SentinelView;
@@ -41,7 +42,7 @@ use templates::{InternedText, TemplateInterner};
 /// A sink that builds a [`Timeline`] during a run.
 pub struct TimelineBuilder {
     run: RunState,
-    lanes: LaneLayout,
+    lanes: TimelineLaneLayout,
     window: TimeWindow,
     left_out: u64,
     texts: TemplateInterner,
@@ -49,7 +50,7 @@ pub struct TimelineBuilder {
     states: StateColumns,
     /// The last entry of `states` for each lane.
     latest_states: Vec<Option<InternedText>>,
-    bands: BandTracker,
+    bands: StateBandTracker,
     sentinels: Vec<SentinelView>,
     primaries: PrimaryTracker,
     /// The record number of row 0.
@@ -58,19 +59,19 @@ pub struct TimelineBuilder {
 
 /// The lane numbering: nodes, then clients, then Sentinels, then the operator.
 #[derive(Copy, Clone)]
-struct LaneLayout {
+struct TimelineLaneLayout {
     nodes: u32,
     clients: u32,
     sentinels: u32,
     operator: u32,
 }
 
-impl LaneLayout {
-    fn new(plan: &Plan) -> LaneLayout {
+impl TimelineLaneLayout {
+    fn new(plan: &Plan) -> TimelineLaneLayout {
         let nodes = plan.nodes.len() as u32;
         let clients = plan.clients();
         let sentinels = plan.sentinels().count() as u32;
-        LaneLayout {
+        TimelineLaneLayout {
             nodes,
             clients,
             sentinels,
@@ -98,7 +99,7 @@ impl TimelineBuilder {
         behaviour: &'static Behaviour,
         window: TimeWindow,
     ) -> TimelineBuilder {
-        let lanes = LaneLayout::new(plan);
+        let lanes = TimelineLaneLayout::new(plan);
         let mut builder = TimelineBuilder {
             run: RunState::new(plan, behaviour),
             lanes,
@@ -108,7 +109,7 @@ impl TimelineBuilder {
             events: EventColumns::default(),
             states: StateColumns::default(),
             latest_states: vec![None; lanes.operator as usize + 1],
-            bands: BandTracker::new(lanes.operator as usize),
+            bands: StateBandTracker::new(lanes.operator as usize),
             sentinels: vec![SentinelView::default(); lanes.sentinels as usize],
             primaries: PrimaryTracker::new(plan),
             first: 0,
@@ -131,7 +132,7 @@ impl TimelineBuilder {
             .filter(|(sending, _)| window.contains(sending.at))
             .map(|(sending, lost)| {
                 let class = self.class(sending.from, sending.to, sending.message);
-                Undelivered {
+                UndeliveredMessage {
                     at: sending.at.nanos(),
                     from: self.lane(sending.from),
                     to: self.lane(sending.to),
@@ -173,15 +174,15 @@ impl TimelineBuilder {
         self.lanes.of(self.run.names().role(host))
     }
 
-    fn lanes(&self, findings: &[FindingMark]) -> Vec<Lane> {
+    fn lanes(&self, findings: &[FindingMark]) -> Vec<TimelineLane> {
         let flagged = |lane| findings.iter().position(|mark| mark.lane == Some(lane));
         let names = self.run.names();
-        let client = |client: u32| Lane {
+        let client = |client: u32| TimelineLane {
             name: names.client(ClientId(client)),
-            kind: LaneKind::Client,
+            kind: TimelineLaneKind::Client,
             flagged: flagged(self.lanes.nodes + client).map(|place| place as u32),
         };
-        let other = |name: String, kind| Lane {
+        let other = |name: String, kind| TimelineLane {
             name,
             kind,
             flagged: None,
@@ -189,10 +190,10 @@ impl TimelineBuilder {
         let sentinels = (0..self.lanes.sentinels).map(|n| names.sentinel(SentinelId(n as u8)));
         let nodes = (0..self.lanes.nodes).map(|n| names.node(NodeId(n as u16)));
         nodes
-            .map(|name| other(name.to_owned(), LaneKind::Node))
+            .map(|name| other(name.to_owned(), TimelineLaneKind::Node))
             .chain((0..self.lanes.clients).map(client))
-            .chain(sentinels.map(|name| other(name, LaneKind::Sentinel)))
-            .chain([other("the operator".to_owned(), LaneKind::Operator)])
+            .chain(sentinels.map(|name| other(name, TimelineLaneKind::Sentinel)))
+            .chain([other("the operator".to_owned(), TimelineLaneKind::Operator)])
             .collect()
     }
 
@@ -373,7 +374,7 @@ impl Sink for TimelineBuilder {
         }
     }
 
-    fn sent(&mut self, sending: &Sending) {
+    fn sent(&mut self, sending: &OutgoingMessage) {
         self.run.sent(sending);
     }
 }

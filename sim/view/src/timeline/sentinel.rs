@@ -1,7 +1,7 @@
 //! The bands of a Sentinel's lane.
 
-use super::data::BandKind;
-use rebound_sim::scenario::Names;
+use super::data::StateBandKind;
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 
 /// A Sentinel's state, reconstructed from its events.
@@ -12,7 +12,7 @@ pub(super) struct SentinelView {
     /// A description of its part in the current failover.
     failover: Option<String>,
     /// The active fault of its own process or host.
-    fault: Option<(BandKind, &'static str)>,
+    fault: Option<(StateBandKind, &'static str)>,
     tilt: bool,
 }
 
@@ -23,7 +23,7 @@ impl SentinelView {
         what: SentinelEvent,
         about: InstanceId,
         epoch: u32,
-        names: Names<'_>,
+        names: DisplayNames<'_>,
     ) {
         let who = names.party(about);
         match what {
@@ -56,15 +56,17 @@ impl SentinelView {
             SentinelEvent::TiltBegins => self.tilt = true,
             SentinelEvent::TiltEnds => self.tilt = false,
             SentinelEvent::Stopped => {
-                self.fault = Some((BandKind::Fault, "its process is stopped"))
+                self.fault = Some((StateBandKind::Fault, "its process is stopped"))
             }
             SentinelEvent::Dies => {
                 *self = SentinelView {
-                    fault: Some((BandKind::Absent, "down")),
+                    fault: Some((StateBandKind::Absent, "down")),
                     ..SentinelView::default()
                 };
             }
-            SentinelEvent::HostDown => self.fault = Some((BandKind::Absent, "its host is down")),
+            SentinelEvent::HostDown => {
+                self.fault = Some((StateBandKind::Absent, "its host is down"))
+            }
             SentinelEvent::GoesOn | SentinelEvent::StartsAgain | SentinelEvent::HostUp => {
                 self.fault = None
             }
@@ -90,7 +92,7 @@ impl SentinelView {
     }
 
     /// Returns the kind and label of each current band.
-    pub(super) fn bands(&self, names: Names<'_>) -> Vec<(BandKind, String)> {
+    pub(super) fn bands(&self, names: DisplayNames<'_>) -> Vec<(StateBandKind, String)> {
         let agreed = |wanted| {
             let those = self.down.iter().filter(|(_, agreed)| *agreed == wanted);
             those
@@ -110,12 +112,12 @@ impl SentinelView {
         let fault = self.fault.map(|(kind, words)| (kind, words.to_owned()));
         let tilt = self
             .tilt
-            .then(|| (BandKind::Fault, "in TILT mode".to_owned()));
+            .then(|| (StateBandKind::Fault, "in TILT mode".to_owned()));
         let failover = self
             .failover
             .clone()
-            .map(|words| (BandKind::Election, words));
-        let down = (!down.is_empty()).then(|| (BandKind::SeesDown, down.join("; ")));
+            .map(|words| (StateBandKind::Election, words));
+        let down = (!down.is_empty()).then(|| (StateBandKind::SeesDown, down.join("; ")));
         fault
             .into_iter()
             .chain(tilt)

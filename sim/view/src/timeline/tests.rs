@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::templates::fill_template;
 use super::*;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 const WHOLE: TimeWindow = TimeWindow {
     from: 0,
@@ -21,7 +21,7 @@ fn plan(name: &str) -> Arc<Plan> {
 fn timeline(name: &str, seed: u64, window: TimeWindow) -> (Timeline, Vec<Record>, RunReport) {
     let plan = plan(name);
     let mut builder = TimelineBuilder::new(&plan, plan.behaviour, window);
-    let mut runner = Runner::new(plan.clone(), plan.behaviour);
+    let mut runner = ScenarioRunner::new(plan.clone(), plan.behaviour);
     let report = runner.run(seed, &mut builder);
     let mut records = Vec::new();
     runner.run(seed, &mut records);
@@ -84,14 +84,14 @@ fn bands_show_the_failover_and_its_fault() {
         let bands = timeline.bands.iter().filter(move |band| band.kind == kind);
         bands.collect::<Vec<_>>()
     };
-    let [waiting] = of(BandKind::WaitingForSync)[..] else {
+    let [waiting] = of(StateBandKind::WaitingForSync)[..] else {
         panic!("one failover waits once");
     };
-    let [underway] = of(BandKind::InProgress)[..] else {
+    let [underway] = of(StateBandKind::InProgress)[..] else {
         panic!("one failover is in progress once");
     };
     assert_eq!(waiting.until, underway.from);
-    let [clog] = of(BandKind::Fault)[..] else {
+    let [clog] = of(StateBandKind::Fault)[..] else {
         panic!("one fault");
     };
     let faults = records
@@ -104,7 +104,7 @@ fn bands_show_the_failover_and_its_fault() {
     for node in 0..2 {
         let mut at = 0;
         for band in &timeline.bands {
-            let role = band.kind <= BandKind::Absent;
+            let role = band.kind <= StateBandKind::Absent;
             if band.lane == node && role {
                 assert_eq!(band.from, at);
                 at = band.until;
@@ -166,7 +166,7 @@ fn commands_are_followed_to_their_ends() {
 }
 
 /// Returns the node and label of each band of a kind.
-fn bands(timeline: &Timeline, kind: BandKind) -> Vec<(&str, &str, [u64; 2])> {
+fn bands(timeline: &Timeline, kind: StateBandKind) -> Vec<(&str, &str, [u64; 2])> {
     let bands = timeline.bands.iter().filter(|band| band.kind == kind);
     let told = bands.map(|band| {
         (
@@ -181,7 +181,8 @@ fn bands(timeline: &Timeline, kind: BandKind) -> Vec<(&str, &str, [u64; 2])> {
 #[test]
 fn two_writable_primaries_are_marked_while_they_overlap() {
     let (timeline, _, report) = timeline("two-primaries-amplified.json", 1, WHOLE);
-    let [(old, new_too, one), (new, old_too, other)] = bands(&timeline, BandKind::TwoPrimaries)[..]
+    let [(old, new_too, one), (new, old_too, other)] =
+        bands(&timeline, StateBandKind::TwoPrimaries)[..]
     else {
         panic!("there are two once");
     };
@@ -192,7 +193,7 @@ fn two_writable_primaries_are_marked_while_they_overlap() {
     let mut found = found.filter(|finding| finding.check.name() == "two-primaries");
     assert!(found.all(|finding| (one[0]..=one[1]).contains(&finding.at_ns)));
     let (clean, ..) = self::timeline("clean-failover.json", 1, WHOLE);
-    assert_eq!(bands(&clean, BandKind::TwoPrimaries), []);
+    assert_eq!(bands(&clean, StateBandKind::TwoPrimaries), []);
 }
 
 #[test]
@@ -202,19 +203,19 @@ fn a_partitioned_cluster_shows_its_failure_flags() {
         let bands = bands(&timeline, kind).into_iter();
         bands.filter(|(node, ..)| *node == "a").collect::<Vec<_>>()
     };
-    let [(_, down, [from, until])] = of_a(BandKind::PrimaryDown)[..] else {
+    let [(_, down, [from, until])] = of_a(StateBandKind::PrimaryDown)[..] else {
         panic!("a is in the minority once");
     };
     assert!(down.contains("cannot reach a majority"), "{down}");
-    let fails = of_a(BandKind::Doubted);
+    let fails = of_a(StateBandKind::Doubted);
     let all = fails
         .iter()
         .find(|(_, words, _)| *words == "b, c, a2, b2 and c2 mark it as failed (FAIL)");
     let (.., [marked, reached]) = all.expect("all others agree");
     assert!(*marked > from && *reached > until - 1_000_000_000);
-    let elected = bands(&timeline, BandKind::Election);
+    let elected = bands(&timeline, StateBandKind::Election);
     assert!(elected.iter().all(|(node, ..)| *node == "a2") && !elected.is_empty());
-    let primaries = bands(&timeline, BandKind::Primary);
+    let primaries = bands(&timeline, StateBandKind::Primary);
     let (.., [promoted, _]) = primaries
         .iter()
         .find(|(node, words, _)| *node == "a2" && words.starts_with("primary, 5,461 slots, epoch "))
@@ -228,12 +229,12 @@ fn runs_diverge_where_their_rules_differ() {
     let under = |name: &str| {
         let behaviour = Behaviour::named(name).expect("a behaviour");
         let mut builder = TimelineBuilder::new(&plan, behaviour, WHOLE);
-        let report = Runner::new(plan.clone(), behaviour).run(1, &mut builder);
+        let report = ScenarioRunner::new(plan.clone(), behaviour).run(1, &mut builder);
         builder.finish(&report)
     };
     let [broken, cured] = ["8.0.0-rc1", "merged"].map(under);
-    assert_eq!(Divergence::find(&broken, &under("8.0.0-rc1")), None);
-    let parting = Divergence::find(&broken, &cured).expect("a difference");
+    assert_eq!(RunDivergence::find(&broken, &under("8.0.0-rc1")), None);
+    let parting = RunDivergence::find(&broken, &cured).expect("a difference");
     let (one, other) = (parting.one.expect("more"), parting.other.expect("more"));
     assert_eq!((&*one.who, one.at), ("old", parting.at));
     assert_eq!((&*other.who, other.at), ("old", parting.at));
@@ -258,16 +259,16 @@ fn a_sentinel_lane_shows_down_hosts_and_its_failover() {
         own.map(|(_, words, _)| words.to_owned()).collect()
     };
     assert_eq!(
-        of("sentinel/0", BandKind::Election),
+        of("sentinel/0", StateBandKind::Election),
         [
             "asks for votes to fail old over, epoch 1",
             "leads the failover of old: looks for a replica",
             "leads the failover to new",
         ]
     );
-    assert_eq!(of("sentinel/1", BandKind::Election), [""; 0]);
+    assert_eq!(of("sentinel/1", StateBandKind::Election), [""; 0]);
     assert_eq!(
-        of("sentinel/1", BandKind::SeesDown),
+        of("sentinel/1", StateBandKind::SeesDown),
         [
             "sees old down (sdown)",
             "sees old down (odown)",

@@ -19,7 +19,7 @@ use super::{Markup, markup};
 pub use axis::{AxisUnit, label};
 pub use heat::{HeatMapData, heat_map};
 pub use histogram::{Bin, BinSeries, HistogramAxes, histogram, range};
-pub use intervals::{IntervalRow, intervals};
+pub use intervals::{IntervalPlotRow, intervals};
 pub use share::{BarSegment, share_bar};
 pub use time_series::{TimeSeries, time_series};
 

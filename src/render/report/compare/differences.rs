@@ -4,7 +4,7 @@ use rebound_batch::compare::{
     BehaviourColumn, IntervalMethod, Metric, MetricUnit, ScenarioComparison,
 };
 
-use crate::render::html::chart::{IntervalRow, intervals};
+use crate::render::html::chart::{IntervalPlotRow, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::comparison::conclusion::NEGLIGIBLE;
 use crate::render::text::comparison::rows::{
@@ -59,10 +59,10 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
 }
 
 fn panel(metric: Metric, others: &[BehaviourColumn], before: f64) -> Markup {
-    let rows: Vec<IntervalRow<'_>> = others
+    let rows: Vec<IntervalPlotRow<'_>> = others
         .iter()
         .filter_map(|other| Some((other.behaviour.as_str(), against_first(other, metric)?)))
-        .map(|(name, d)| IntervalRow {
+        .map(|(name, d)| IntervalPlotRow {
             name,
             mean: d.mean,
             low: d.low,

@@ -10,27 +10,27 @@ use crate::render::text::format::short_span;
 /// A quantity that is charted over time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "lowercase")]
-enum TimeMeasure {
+enum TimeSeriesMetric {
     Redirects,
     Postponed,
     Served,
 }
 
-impl TimeMeasure {
+impl TimeSeriesMetric {
     const fn words(self) -> &'static str {
         match self {
-            TimeMeasure::Redirects => "Redirects per second",
-            TimeMeasure::Postponed => "Commands postponed at a time",
-            TimeMeasure::Served => "Commands served per second",
+            TimeSeriesMetric::Redirects => "Redirects per second",
+            TimeSeriesMetric::Postponed => "Commands postponed at a time",
+            TimeSeriesMetric::Served => "Commands served per second",
         }
     }
 
     /// Returns the mean per run for each time bin.
     fn values(self, course: &BinnedActivity) -> Vec<f64> {
         let (sums, scale) = match self {
-            TimeMeasure::Redirects => (&course.redirects, 1e9),
-            TimeMeasure::Postponed => (&course.postponed_ns, 1.0),
-            TimeMeasure::Served => (&course.served, 1e9),
+            TimeSeriesMetric::Redirects => (&course.redirects, 1e9),
+            TimeSeriesMetric::Postponed => (&course.postponed_ns, 1.0),
+            TimeSeriesMetric::Served => (&course.served, 1e9),
         };
         let pairs = sums.iter().zip(&course.covered_ns);
         pairs
@@ -60,7 +60,7 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
          same scale.</p>\n",
         short_span(first.bin_ns)
     );
-    for &measure in TimeMeasure::VARIANTS {
+    for &measure in TimeSeriesMetric::VARIANTS {
         html.push(row(scenario, measure, &courses));
     }
     html
@@ -68,7 +68,7 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
 
 fn row(
     scenario: &ScenarioComparison,
-    measure: TimeMeasure,
+    measure: TimeSeriesMetric,
     courses: &[(&str, &BinnedActivity)],
 ) -> Markup {
     let values: Vec<Vec<f64>> = courses
@@ -115,7 +115,7 @@ fn row(
 
 fn table(
     scenario: &ScenarioComparison,
-    measure: TimeMeasure,
+    measure: TimeSeriesMetric,
     courses: &[(&str, &BinnedActivity)],
     values: &[Vec<f64>],
 ) -> Table {
@@ -172,8 +172,8 @@ mod tests {
             failed: vec![0, 0, 0],
             postponed_ns: vec![1_000_000_000, 0, 0],
         };
-        assert_eq!(TimeMeasure::Redirects.values(&course), [2.0, 2.0, 0.0]);
-        assert_eq!(TimeMeasure::Postponed.values(&course), [0.5, 0.0, 0.0]);
+        assert_eq!(TimeSeriesMetric::Redirects.values(&course), [2.0, 2.0, 0.0]);
+        assert_eq!(TimeSeriesMetric::Postponed.values(&course), [0.5, 0.0, 0.0]);
         assert_eq!(peak(&[1.0, 3.0, 3.0]), (1, 3.0));
         assert_eq!((rounded(0.0), rounded(1_234.0)), (0.0, 1_230.0));
     }

@@ -5,8 +5,8 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
-use rebound_sim::scenario::Names;
-use rebound_sim::trace::{Record, Sending, Sink, TraceLevel};
+use rebound_sim::scenario::DisplayNames;
+use rebound_sim::trace::{OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_view::{TimeWindow, Timeline, TimelineBuilder};
 
 use super::logs::ServerLogs;
@@ -135,7 +135,7 @@ const STORY_ROWS: usize = 60;
 
 /// A sink that feeds the timeline, the choice of client and the server logs.
 struct PageSink<'a> {
-    names: Names<'a>,
+    names: DisplayNames<'a>,
     builder: TimelineBuilder,
     affected: AffectedClientTracker,
     logs: ServerLogs,
@@ -151,7 +151,7 @@ impl Sink for PageSink<'_> {
         self.affected.record(record);
     }
 
-    fn sent(&mut self, sending: &Sending) {
+    fn sent(&mut self, sending: &OutgoingMessage) {
         self.builder.sent(sending);
     }
 

@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{Names, escape};
+use rebound_sim::scenario::{DisplayNames, escape};
 
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::{count, instant};
@@ -19,7 +19,7 @@ pub struct ServerLogs {
 
 impl ServerLogs {
     /// Adds a line, or counts it if the limit is reached.
-    pub fn push(&mut self, names: Names<'_>, at: Time, host: HostId, text: &str) {
+    pub fn push(&mut self, names: DisplayNames<'_>, at: Time, host: HostId, text: &str) {
         if self.lines.len() < MAX_LINES {
             self.lines
                 .push((at, names.host(host), escape(text).to_string()));

@@ -9,17 +9,17 @@ mod timeline;
 
 use capture::RunDetails;
 pub use capture::{RunPageData, capture};
-pub use side_by_side::{SideBySide, page as side_by_side_page};
+pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 
 use percent_encoding::utf8_percent_encode;
 use rebound_batch::baseline::TrackedFinding;
 use rebound_engine::Duration;
-use rebound_sim::results::{ChainHop, Finding, RunReport};
+use rebound_sim::results::{Finding, RedirectChainHop, RunReport};
 
 use super::{assets, baseline};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
 use crate::render::text::format::{
-    self, Figures, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
+    self, SummaryFigures, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
 
 /// Renders the page.
@@ -106,7 +106,7 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
         Duration(report.virtual_ns)
     );
     let mut facts = vec![("events", text(events))];
-    let totals = Figures::of_run(report).named().into_iter();
+    let totals = SummaryFigures::of_run(report).named().into_iter();
     facts.extend(totals.map(|(name, value)| (name, text(value))));
     facts.extend([
         (
@@ -192,7 +192,7 @@ fn timeline_fragment(at_ns: u64, client: Option<&str>) -> String {
 /// The number of hops shown at each end of a long redirect chain.
 const HOPS_SHOWN: usize = 20;
 
-fn chain(hops: &[ChainHop]) -> Markup {
+fn chain(hops: &[RedirectChainHop]) -> Markup {
     let mut table = Table::new("The redirects of the command")
         .number("At")
         .text("From")

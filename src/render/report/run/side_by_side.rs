@@ -3,7 +3,7 @@
 
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::Verdict;
-use rebound_view::{Divergence, EventSummary, TimeWindow, Timeline};
+use rebound_view::{EventSummary, RunDivergence, TimeWindow, Timeline};
 
 use super::capture::{RunPageData, capture, story};
 use super::{about, facts, summary, timeline, timeline_fragment};
@@ -13,19 +13,19 @@ use crate::render::report::assets;
 use crate::render::text::format::instant;
 
 /// Runs of one scenario and seed, in the order of their behaviours.
-pub struct SideBySide {
+pub struct SideBySideRuns {
     /// The data of each run.
     pub runs: Vec<RunPageData>,
     /// The `rebound replay` command for each run.
     replays: Vec<String>,
 }
 
-impl SideBySide {
+impl SideBySideRuns {
     /// Executes each case. All sequence diagrams follow the same client.
     ///
     /// # Errors
     /// Fails if the model panics or a flagged run does not reproduce.
-    pub fn new(cases: &[RunSpec], window: TimeWindow) -> Result<SideBySide, Failure> {
+    pub fn new(cases: &[RunSpec], window: TimeWindow) -> Result<SideBySideRuns, Failure> {
         let mut runs = Vec::new();
         for case in cases {
             let data = capture(case, window)?;
@@ -49,12 +49,12 @@ impl SideBySide {
             }
         }
         let replays = cases.iter().map(RunSpec::replay).collect();
-        Ok(SideBySide { runs, replays })
+        Ok(SideBySideRuns { runs, replays })
     }
 }
 
 /// Renders the page.
-pub fn page(side_by_side: &SideBySide) -> String {
+pub fn page(side_by_side: &SideBySideRuns) -> String {
     let runs = &side_by_side.runs;
     let names: Vec<&str> = runs
         .iter()
@@ -116,7 +116,7 @@ fn behaviour_section(run: &RunPageData) -> Markup {
 fn divergences(runs: &[RunPageData]) -> Markup {
     let (first, others) = runs.split_first().expect("there are several");
     let diverged = others.iter().map(|other| {
-        let divergence = Divergence::find(timeline_of(first)?, timeline_of(other)?);
+        let divergence = RunDivergence::find(timeline_of(first)?, timeline_of(other)?);
         Some(match divergence {
             None => markup!(
                 "<p>The runs under {} and {} are identical.</p>\n",
@@ -164,7 +164,7 @@ fn describe_next(event: Option<&EventSummary>, at: u64) -> Markup {
 }
 
 /// Renders the metrics of all runs in columns, and their replay commands.
-fn metrics_section(SideBySide { runs, replays }: &SideBySide) -> Markup {
+fn metrics_section(SideBySideRuns { runs, replays }: &SideBySideRuns) -> Markup {
     let mut table = Table::new("Figures").text("Figure");
     for run in runs {
         table = table.text(&run.report.behaviour);

@@ -9,14 +9,14 @@ use super::capture::{RunPageData, StoryDiagram};
 use super::link;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{affected_suffix, count, instant};
-use crate::render::text::summary::Opening;
+use crate::render::text::summary::SummaryOpening;
 
 /// The maximum number of timeline links per cause.
 const MAX_LINKS: usize = 4;
 
 /// Renders the run's impact on the application.
 pub fn answer(report: &RunReport) -> Markup {
-    let answer = Opening::of_run(report);
+    let answer = SummaryOpening::of_run(report);
     html::answer(&answer.caveats, &answer.impact)
 }
 

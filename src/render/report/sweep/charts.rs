@@ -1,6 +1,6 @@
 //! The charts of a sweep: verdicts, chains and bounces, outages, redirects by seed and time.
 
-use rebound_sim::results::{Bucket, DetailReport, HeatMap, HeatRow, SweepReport};
+use rebound_sim::results::{HeatMap, HeatMapRow, HistogramBucket, SweepDetailReport, SweepReport};
 use rebound_sim::scenario::{shell_path, shell_word};
 use serde::Serialize;
 
@@ -63,7 +63,7 @@ pub fn chains(report: &SweepReport) -> Markup {
 }
 
 /// Renders the histogram of clients by their longest outage.
-pub fn outages(detail: &DetailReport) -> Markup {
+pub fn outages(detail: &SweepDetailReport) -> Markup {
     let kinds = [
         ("reads", "reads", columns(&detail.read_outages_ns)),
         ("writes", "writes", columns(&detail.write_outages_ns)),
@@ -148,8 +148,8 @@ fn histogram_figure(
     )
 }
 
-fn columns(buckets: &[Bucket]) -> Vec<Bin> {
-    let column = |bucket: &Bucket| Bin {
+fn columns(buckets: &[HistogramBucket]) -> Vec<Bin> {
+    let column = |bucket: &HistogramBucket| Bin {
         from: bucket.from,
         to: bucket.to.max(bucket.from.saturating_add(1)),
         count: bucket.count,
@@ -211,7 +211,7 @@ pub fn map_data(report: &SweepReport, map: &HeatMap) -> Option<String> {
 }
 
 /// Returns the row's seed with the most redirects, or its first seed if an older report lacks that.
-fn worst_seed(row: &HeatRow) -> &str {
+fn worst_seed(row: &HeatMapRow) -> &str {
     match &*row.worst_seed {
         "" => &row.from,
         seed => seed,

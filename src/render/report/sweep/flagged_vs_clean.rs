@@ -1,7 +1,7 @@
 //! The section of a sweep's page that lists the metrics in which flagged and clean runs differ.
 
 use rebound_batch::compare::Metric;
-use rebound_sim::results::{FigureContrast, SweepReport};
+use rebound_sim::results::{FlaggedCleanContrast, SweepReport};
 
 use crate::render::html::{Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
@@ -24,7 +24,7 @@ pub fn section(report: &SweepReport) -> Markup {
         return Markup::default();
     }
     let (flagged, clean) = (report.verdicts.flagged, report.verdicts.clean);
-    let mut clear: Vec<(Metric, &FigureContrast, f64)> = figures
+    let mut clear: Vec<(Metric, &FlaggedCleanContrast, f64)> = figures
         .iter()
         .filter_map(|figure| {
             let metric = Metric::ALL
@@ -89,7 +89,7 @@ fn note(report: &SweepReport) -> Markup {
 
 /// Returns the share of pairs in which the flagged run is higher, if the difference is significant
 /// and large. Ties count half.
-fn effect_size(figure: &FigureContrast, flagged: u64, clean: u64) -> Option<f64> {
+fn effect_size(figure: &FlaggedCleanContrast, flagged: u64, clean: u64) -> Option<f64> {
     let (flagged, clean) = (flagged as f64, clean as f64);
     let pairs = flagged * clean;
     let share = 0.5 + (figure.more as f64 - figure.less as f64) / pairs / 2.0;
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     fn share(more: u64, less: u64, flagged: u64, clean: u64) -> Option<f64> {
-        let figure = FigureContrast {
+        let figure = FlaggedCleanContrast {
             figure: String::new(),
             flagged_p50: 0,
             clean_p50: 0,

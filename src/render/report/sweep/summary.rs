@@ -4,8 +4,10 @@ use rebound_sim::results::{SeedList, SweepReport, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
-use crate::render::text::format::{Figures, grouped, not_judged, seed_list, share, unvalidated};
-use crate::render::text::summary::{Opening, step_count};
+use crate::render::text::format::{
+    SummaryFigures, grouped, not_judged, seed_list, share, unvalidated,
+};
+use crate::render::text::summary::{SummaryOpening, step_count};
 
 /// Returns the page title.
 pub fn title(report: &SweepReport) -> String {
@@ -31,7 +33,7 @@ pub fn heading(report: &SweepReport) -> Markup {
         grouped(requested_seeds(report))
     );
     let mut html = html::heading(&title(report), &below);
-    let answer = Opening::of_sweep(report);
+    let answer = SummaryOpening::of_sweep(report);
     html.push(html::answer(&answer.caveats, &answer.impact));
     html
 }
@@ -59,7 +61,7 @@ fn requested_seeds(report: &SweepReport) -> u64 {
 pub fn facts(report: &SweepReport) -> Markup {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
-    let totals = Figures::of_sweep(report).named().into_iter();
+    let totals = SummaryFigures::of_sweep(report).named().into_iter();
     let mut facts: Vec<_> = totals.map(|(name, value)| (name, text(value))).collect();
     facts.extend([
         (

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use rebound_batch::compare::{BehaviourColumn, Metric, MetricUnit, ScenarioComparison};
-use rebound_sim::results::Verdicts;
+use rebound_sim::results::VerdictCounts;
 
 use super::rows::{ComparisonRow, change, spread, sum};
 use crate::render::text::format::{count, counts, grouped};
@@ -50,7 +50,7 @@ pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 
 /// Says which behaviours are clean, and which checks flag the others.
 pub fn conclusion(scenario: &ScenarioComparison) -> String {
-    let names = |select: fn(&Verdicts) -> bool| {
+    let names = |select: fn(&VerdictCounts) -> bool| {
         let columns = scenario.behaviours.iter().filter(|it| select(&it.verdicts));
         columns
             .map(|it| it.behaviour.as_str())
@@ -134,7 +134,7 @@ fn describe_problems(column: &BehaviourColumn) -> String {
         ));
     }
     let all = count(runs, "run");
-    let Verdicts {
+    let VerdictCounts {
         clean,
         flagged,
         inconclusive,

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use rebound_batch::compare::{
-    BehaviourColumn, MeanDifference, Metric, MetricUnit, ScenarioComparison, Spread,
+    BehaviourColumn, DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison,
 };
 
-use rebound_sim::results::{GroupReport, ServiceReport};
+use rebound_sim::results::{ClientGroupReport, LatencyOutageReport};
 
 use crate::render::text::format::{grouped, share, short_span};
 
@@ -122,7 +122,7 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 }
 
 /// Returns the distribution of `metric` over the runs of one behaviour.
-pub fn spread(column: &BehaviourColumn, metric: Metric) -> Spread {
+pub fn spread(column: &BehaviourColumn, metric: Metric) -> DistributionSummary {
     let spread = column.figures.get(metric.name());
     spread.copied().unwrap_or_default()
 }
@@ -135,14 +135,17 @@ pub fn sum(column: &BehaviourColumn, metric: Metric) -> u64 {
 /// Returns percentiles of the outages over all clients of all runs.
 fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
-    type Of = fn(&BehaviourColumn) -> Spread;
+    type Of = fn(&BehaviourColumn) -> DistributionSummary;
     let kinds: [(&str, Of); 2] = [
         ("read", |column| column.client_read_outages),
         ("write", |column| column.client_write_outages),
     ];
     for (kind, of) in kinds {
         for (statistic, pick) in [
-            ("p50", (|spread| spread.p50) as fn(Spread) -> u64),
+            (
+                "p50",
+                (|spread| spread.p50) as fn(DistributionSummary) -> u64,
+            ),
             ("p99", |spread| spread.p99),
         ] {
             let label = format!("a client's {kind} outage, {statistic}");
@@ -156,7 +159,7 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
 /// Returns each client group's latencies over all runs and, if there are several groups, its
 /// longest outage.
 fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
-    type Pick = fn(&ServiceReport) -> u64;
+    type Pick = fn(&LatencyOutageReport) -> u64;
     let latencies: [(&str, Pick); 4] = [
         ("latency, p50", |service| service.latency.p50_ns),
         ("latency, p99", |service| service.latency.p99_ns),
@@ -164,7 +167,7 @@ fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
         ("latency, max", |service| service.latency.max_ns),
     ];
     let outage: (&str, Pick) = ("outage, max", |service| service.longest_outage_ns);
-    type Kind = fn(&GroupReport) -> &ServiceReport;
+    type Kind = fn(&ClientGroupReport) -> &LatencyOutageReport;
     let kinds: [(&str, Kind); 2] = [
         ("read", |group| &group.reads),
         ("write", |group| &group.writes),

@@ -5,4 +5,4 @@ mod opening;
 pub mod warnings;
 
 pub use layout::{ScreenLayout, paragraph};
-pub use opening::{Opening, step_count};
+pub use opening::{SummaryOpening, step_count};

@@ -4,25 +4,25 @@ use std::collections::BTreeMap;
 
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BudgetStop, Cause, CheckId, ClientCounts, Finding, GroupReport, RunReport, StepOutcome,
+    BudgetStop, Cause, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport, StepOutcome,
     StepReport, StepSummary, SweepReport,
 };
 
-use crate::render::text::format::{Figures, count, counts, grouped, share, short_span};
+use crate::render::text::format::{SummaryFigures, count, counts, grouped, share, short_span};
 
 /// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
 
 /// The opening paragraphs of a report.
-pub struct Opening {
+pub struct SummaryOpening {
     /// Paragraphs on requested events that did not happen, the most serious first.
     pub caveats: Vec<String>,
     /// The effect on the application.
     pub impact: String,
 }
 
-impl Opening {
-    pub fn of_run(report: &RunReport) -> Opening {
+impl SummaryOpening {
+    pub fn of_run(report: &RunReport) -> SummaryOpening {
         let mut caveats = Vec::new();
         if let Some(stop) = &report.stopped {
             caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
@@ -37,7 +37,7 @@ impl Opening {
         }
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
         let totals = ImpactTotals {
-            figures: Figures::of_run(report),
+            figures: SummaryFigures::of_run(report),
             groups: &report.groups,
             findings: &report.findings_total,
             longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
@@ -45,13 +45,13 @@ impl Opening {
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
         };
-        Opening {
+        SummaryOpening {
             caveats,
             impact: totals.impact(),
         }
     }
 
-    pub fn of_sweep(report: &SweepReport) -> Opening {
+    pub fn of_sweep(report: &SweepReport) -> SummaryOpening {
         let runs = report.verdicts.total();
         let mut caveats = Vec::new();
         if let Some(stop) = &report.stopped {
@@ -77,7 +77,7 @@ impl Opening {
         );
         caveats.extend(steps.iter().take(EXPLAINED_STEPS).map(|it| step_count(it)));
         let totals = ImpactTotals {
-            figures: Figures::of_sweep(report),
+            figures: SummaryFigures::of_sweep(report),
             groups: &report.groups,
             findings: &report.findings,
             longest_chain: None,
@@ -98,7 +98,7 @@ impl Opening {
                 totals.impact()
             ),
         };
-        Opening { caveats, impact }
+        SummaryOpening { caveats, impact }
     }
 
     /// Returns all paragraphs in the order in which they are read.
@@ -187,8 +187,8 @@ pub fn step_count(step: &StepSummary) -> String {
 
 /// The results of a run or a sweep from which its impact is described.
 struct ImpactTotals<'a> {
-    figures: Figures<'a>,
-    groups: &'a [GroupReport],
+    figures: SummaryFigures<'a>,
+    groups: &'a [ClientGroupReport],
     findings: &'a BTreeMap<String, u64>,
     /// The finding with the most redirects.
     longest_chain: Option<&'a Finding>,
@@ -279,7 +279,8 @@ impl ImpactTotals<'_> {
     }
 
     fn outage(&self) -> Option<String> {
-        let longest = |of: fn(&GroupReport) -> u64| self.groups.iter().map(of).max().unwrap_or(0);
+        let longest =
+            |of: fn(&ClientGroupReport) -> u64| self.groups.iter().map(of).max().unwrap_or(0);
         let writes = longest(|group| group.writes.longest_outage_ns);
         let reads = longest(|group| group.reads.longest_outage_ns);
         let (write_span, read_span) = (short_span(writes), short_span(reads));

@@ -1,8 +1,8 @@
 //! Warnings about valid scenarios that probably do not simulate what their author meant.
 
 use rebound_batch::verify::RunSpec;
-use rebound_sim::client::{Preset, preset};
-use rebound_sim::results::{GroupReport, RunReport, WriteCounts};
+use rebound_sim::client::{ClientLibraryPreset, preset};
+use rebound_sim::results::{ClientGroupReport, RunReport, WriteCounts};
 use rebound_sim::scenario::{Action, ClientGroup, Plan};
 use rebound_sim::valkey::{Behaviour, Command};
 use serde_json::Value;
@@ -13,7 +13,7 @@ use crate::render::text::summary::paragraph;
 
 /// The versions that a command simulates.
 #[derive(Copy, Clone)]
-pub struct Versions<'a> {
+pub struct SimulatedVersions<'a> {
     /// The behaviours that the runs use.
     pub simulated: &'a [&'static Behaviour],
     /// Their names on the command line. Empty if the scenario chose the behaviour.
@@ -22,7 +22,7 @@ pub struct Versions<'a> {
 
 /// Returns the warnings about a run. `requested` is the behaviour that the command line named.
 pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) -> Vec<String> {
-    let versions = Versions {
+    let versions = SimulatedVersions {
         simulated: &[case.behaviour],
         requested: requested.map_or(&[], std::slice::from_ref),
     };
@@ -32,7 +32,7 @@ pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) ->
 }
 
 /// Returns the warnings that follow from the scenario alone.
-pub fn of_scenario(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
+pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
     let mut warnings: Vec<String> = ignored_sentinels(plan).collect();
     // Real servers have their own versions, whatever the scenario names.
     if versions.simulated.iter().all(|it| it.binaries().is_some()) {
@@ -45,7 +45,7 @@ pub fn of_scenario(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
 }
 
 /// Returns a warning for each preset whose unverified values may have shaped the result.
-pub fn of_result(plan: &Plan, groups: &[GroupReport], writes: &WriteCounts) -> Vec<String> {
+pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
     for (index, report) in groups.iter().enumerate() {
         let Some(preset) = preset_of(plan, index) else {
@@ -83,7 +83,7 @@ pub fn text(out: &Output, warning: &str) -> String {
 }
 
 /// Returns the preset of a simulated group of clients.
-fn preset_of(plan: &Plan, group: usize) -> Option<&'static Preset> {
+fn preset_of(plan: &Plan, group: usize) -> Option<&'static ClientLibraryPreset> {
     if plan.visit.is_some() {
         return None;
     }
@@ -124,7 +124,7 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
     })
 }
 
-fn default_version(plan: &Plan, versions: Versions<'_>) -> Option<String> {
+fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
     let is_default = plan.written["behaviour"].is_null()
         && versions.requested.is_empty()
         && versions.simulated == [plan.behaviour]
@@ -138,7 +138,7 @@ fn default_version(plan: &Plan, versions: Versions<'_>) -> Option<String> {
     })
 }
 
-fn sentinel_version(plan: &Plan, versions: Versions<'_>) -> Option<String> {
+fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
     if plan.sentinel.is_none() || !plan.written["sentinel"]["version"].is_null() {
         return None;
     }
@@ -161,7 +161,7 @@ fn major(version: &str) -> Option<u32> {
     version.split('.').next()?.parse().ok()
 }
 
-fn substituted_versions(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
+fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
     let own = plan.written["behaviour"].as_str();
     let own =
         own.filter(|_| versions.requested.is_empty() && versions.simulated == [plan.behaviour]);
@@ -199,7 +199,11 @@ fn substituted_versions(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
 }
 
 /// Returns the policy parameters that decide how a client handles what this group experienced.
-fn used_parameters(plan: &Plan, group: &GroupReport, writes: &WriteCounts) -> Vec<&'static str> {
+fn used_parameters(
+    plan: &Plan,
+    group: &ClientGroupReport,
+    writes: &WriteCounts,
+) -> Vec<&'static str> {
     const RECONNECTING: &[&str] = &["on_disconnect", "dial_attempts", "dial_backoff"];
     let mut used = Vec::new();
     for code in group.errors.keys() {

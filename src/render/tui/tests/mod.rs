@@ -12,7 +12,7 @@ use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::ServerEvent;
 use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 
-use super::app::{App, ListMode, LoopControl};
+use super::app::{LoopControl, RecordPaneMode, TuiApp};
 use super::breakpoints::TraceBreakpoint;
 use super::cursor::{CursorPosition, SeekDirection};
 use super::recording::{Recording, RecordingWindow};
@@ -49,7 +49,7 @@ fn trace(case: &RunSpec) -> Vec<Record> {
 }
 
 /// Presses keys in order. Named keys stand in angle brackets.
-fn keys(app: &mut App<'_>, keys: &str) -> LoopControl {
+fn keys(app: &mut TuiApp<'_>, keys: &str) -> LoopControl {
     let mut next = LoopControl::Continue;
     let mut rest = keys;
     while let Some(first) = rest.chars().next() {
@@ -74,7 +74,7 @@ fn keys(app: &mut App<'_>, keys: &str) -> LoopControl {
     next
 }
 
-fn screen(app: &App<'_>, width: u16, height: u16) -> String {
+fn screen(app: &TuiApp<'_>, width: u16, height: u16) -> String {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a backend");
     let palette = Palette { coloured: true };
     terminal
@@ -183,7 +183,7 @@ fn a_run_that_is_too_long_is_cut_and_says_so() {
             .iter()
             .all(|found| found.position.is_none())
     );
-    let app = App::new(&recording, Some(ClientId(0)));
+    let app = TuiApp::new(&recording, Some(ClientId(0)));
     assert_shows(
         &screen(&app, 80, 24),
         &["only the first 3,000 records are kept", "--from"],
@@ -235,7 +235,7 @@ fn breakpoints_round_trip_through_text() {
 fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_700)).expect("no panic");
-    let mut app = App::new(&recording, Some(ClientId(0)));
+    let mut app = TuiApp::new(&recording, Some(ClientId(0)));
     keys(&mut app, "abounce<Enter>");
     let mut hits = |breakpoint: &str| {
         keys(&mut app, &format!("dall<Enter><Home>a{breakpoint}<Enter>c"));
@@ -311,8 +311,8 @@ fn times_words_and_the_story_are_found_both_ways() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_700)).expect("no panic");
     let client = case.names().client_named("arrivals/1").expect("a client");
-    let mut app = App::new(&recording, Some(client));
-    let at = |app: &App<'_>| {
+    let mut app = TuiApp::new(&recording, Some(client));
+    let at = |app: &TuiApp<'_>| {
         recording
             .record_at(app.position())
             .expect("a record")
@@ -343,7 +343,7 @@ fn times_words_and_the_story_are_found_both_ways() {
     assert_eq!(app.position(), bounce);
     assert!(app.notice().is_some_and(|notice| notice.bad));
     keys(&mut app, "<Esc>s");
-    assert_eq!(app.list_mode(), ListMode::Story);
+    assert_eq!(app.list_mode(), RecordPaneMode::Story);
     assert_eq!(keys(&mut app, "?q"), LoopControl::Continue);
     assert_eq!(keys(&mut app, "q"), LoopControl::Quit);
 }
@@ -370,7 +370,7 @@ fn story_lines_are_placed_at_their_records() {
 fn the_middle_of_the_failover_is_seen_on_every_terminal() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_700)).expect("no panic");
-    let mut app = App::new(&recording, Some(ClientId(0)));
+    let mut app = TuiApp::new(&recording, Some(ClientId(0)));
     keys(&mut app, "abounce<Enter>c");
     let text = screen(&app, 80, 24);
     assert_shows(
@@ -454,7 +454,7 @@ fn every_size_and_position_can_be_drawn() {
         let case = case(scenario);
         let recording = Recording::with_limit(&case, until(3_000), 20_000).expect("no panic");
         let client = (recording.clients() > 0).then_some(ClientId(0));
-        let mut app = App::new(&recording, client);
+        let mut app = TuiApp::new(&recording, client);
         for step in [
             "<Home>",
             "<Right>",
@@ -487,7 +487,7 @@ fn every_size_and_position_can_be_drawn() {
 fn many_nodes_are_scrolled() {
     let case = case("cluster-failover.json");
     let recording = Recording::with_limit(&case, until(3_000), 20_000).expect("no panic");
-    let mut app = App::new(&recording, Some(ClientId(0)));
+    let mut app = TuiApp::new(&recording, Some(ClientId(0)));
     keys(&mut app, "<End>");
     let names = recording.names();
     let first = names.node(rebound_sim::valkey::NodeId(0));

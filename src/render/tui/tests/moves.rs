@@ -3,16 +3,16 @@
 use rebound_sim::results::CheckId;
 
 use super::*;
-use crate::render::tui::app::Overlay;
+use crate::render::tui::app::TuiOverlay;
 
 /// Returns the record just before the cursor.
-fn record(app: &App<'_>) -> Record {
+fn record(app: &TuiApp<'_>) -> Record {
     let record = app.recording().record_at(app.position());
     *record.expect("a record")
 }
 
 /// Returns the check, client and time of the finding at the cursor.
-fn found(app: &App<'_>) -> (CheckId, String, String) {
+fn found(app: &TuiApp<'_>) -> (CheckId, String, String) {
     let found = app.recording().findings()[app.found().expect("a finding")];
     let finding = app.recording().finding(&found);
     let client = finding.client.clone().unwrap_or_default();
@@ -30,7 +30,7 @@ fn whole() -> RecordingWindow {
 fn a_run_opens_at_its_worst_finding() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let app = App::open_at_finding(&recording, None);
+    let app = TuiApp::open_at_finding(&recording, None);
     let worst = recording.report().worst_first()[0];
     assert_eq!(worst.check, CheckId::Bounce);
     assert_eq!(record(&app).at, Time(worst.shows_at()));
@@ -53,7 +53,7 @@ fn a_run_opens_at_its_worst_finding() {
     }
     // With `--client`, the TUI opens at that client's finding.
     let client = case.names().client_named("arrivals/8").expect("a client");
-    let app = App::open_at_finding(&recording, Some(client));
+    let app = TuiApp::open_at_finding(&recording, Some(client));
     assert_eq!(app.followed(), Some(client));
     assert_eq!(found(&app).1, "arrivals/8");
 }
@@ -62,7 +62,7 @@ fn a_run_opens_at_its_worst_finding() {
 fn a_run_without_findings_opens_where_the_operator_acts() {
     let clean = case("clean-failover.json");
     let recording = Recording::new(&clean, until(1_500)).expect("no panic");
-    let app = App::open_at_finding(&recording, None);
+    let app = TuiApp::open_at_finding(&recording, None);
     assert!(matches!(
         record(&app).event,
         Event::Node(_, ServerEvent::Operator { .. })
@@ -72,7 +72,7 @@ fn a_run_without_findings_opens_where_the_operator_acts() {
     // Only the start-up precedes it.
     let recording = Recording::new(&clean, until(900)).expect("no panic");
     assert_eq!(
-        App::open_at_finding(&recording, None).position(),
+        TuiApp::open_at_finding(&recording, None).position(),
         CursorPosition(0)
     );
 }
@@ -83,7 +83,7 @@ fn findings_are_visited_in_order() {
     let recording = Recording::new(&case, whole()).expect("no panic");
     let total: u64 = recording.report().findings_total.values().sum();
     assert_eq!(recording.findings().len() as u64, total, "all are listed");
-    let mut app = App::new(&recording, None);
+    let mut app = TuiApp::new(&recording, None);
     let mut met = Vec::new();
     loop {
         keys(&mut app, "n");
@@ -117,10 +117,10 @@ fn findings_are_visited_in_order() {
 fn a_finding_is_chosen_from_the_list() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let mut app = App::open_at_finding(&recording, None);
+    let mut app = TuiApp::open_at_finding(&recording, None);
     let here = app.position();
     keys(&mut app, "<Enter>");
-    assert_eq!(app.overlay(), Some(Overlay::Findings(0)));
+    assert_eq!(app.overlay(), Some(TuiOverlay::Findings(0)));
     keys(&mut app, "jjjjjj");
     let text = screen(&app, 60, 15);
     assert_shows(
@@ -138,7 +138,7 @@ fn a_finding_is_chosen_from_the_list() {
     assert_eq!((app.overlay(), app.position()), (None, here));
     keys(&mut app, "<Enter><End>");
     let last = recording.findings().len() - 1;
-    assert_eq!(app.overlay(), Some(Overlay::Findings(last)));
+    assert_eq!(app.overlay(), Some(TuiOverlay::Findings(last)));
     let text = screen(&app, 60, 15);
     let row = text.lines().position(|line| line.starts_with('▶'));
     assert!(row.is_some_and(|row| row > 5), "it scrolls: {text}");
@@ -151,7 +151,7 @@ fn a_finding_is_chosen_from_the_list() {
 fn without_findings_there_is_none_to_go_to() {
     let case = case("clean-failover.json");
     let recording = Recording::new(&case, until(1_500)).expect("no panic");
-    let mut app = App::new(&recording, None);
+    let mut app = TuiApp::new(&recording, None);
     for (key, words) in [
         ("n", "this run has no findings"),
         ("N", "this run has no findings"),
@@ -169,7 +169,7 @@ fn a_finding_between_two_records_has_a_place() {
     // Two seconds after a primary died to the nanosecond: nothing else happens just then.
     let case = case("cluster-primary-crash.json");
     let recording = Recording::new(&case, until(3_500)).expect("no panic");
-    let app = App::open_at_finding(&recording, None);
+    let app = TuiApp::open_at_finding(&recording, None);
     assert_eq!(found(&app).0, CheckId::NoPrimary);
     assert!(record(&app).at < Time(3_000_000_000));
     let next = recording.records()[app.position().0];
@@ -180,7 +180,7 @@ fn a_finding_between_two_records_has_a_place() {
 fn bounces_are_visited_in_order() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_400)).expect("no panic");
-    let mut app = App::new(&recording, None);
+    let mut app = TuiApp::new(&recording, None);
     let is_bounce = |record: &Record| {
         matches!(
             record.event,
@@ -204,7 +204,7 @@ fn bounces_are_visited_in_order() {
 fn steps_follow_the_list_mode() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_400)).expect("no panic");
-    let mut app = App::new(&recording, Some(ClientId(0)));
+    let mut app = TuiApp::new(&recording, Some(ClientId(0)));
     keys(&mut app, "<Right>L<PageDown>");
     assert_eq!(app.position(), CursorPosition(111));
     keys(&mut app, "H<Left>");
@@ -222,7 +222,7 @@ fn steps_follow_the_list_mode() {
 }
 
 /// Returns the overview without its time labels.
-fn overview(app: &App<'_>, width: u16) -> String {
+fn overview(app: &TuiApp<'_>, width: u16) -> String {
     let text = screen(app, width, 24);
     let line = text.lines().next().expect("a line");
     let inner = line
@@ -235,7 +235,7 @@ fn overview(app: &App<'_>, width: u16) -> String {
 fn the_top_line_shows_the_whole_run() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let mut app = App::new(&recording, None);
+    let mut app = TuiApp::new(&recording, None);
     for width in [40, 60, 80, 120, 200] {
         keys(&mut app, "<Home>");
         let line = overview(&app, width);
@@ -260,7 +260,7 @@ fn the_top_line_shows_the_whole_run() {
 fn many_findings_hide_no_failover() {
     let case = case("sentinel-classic.json");
     let recording = Recording::new(&case, until(8_000)).expect("no panic");
-    let mut app = App::open_at_finding(&recording, None);
+    let mut app = TuiApp::open_at_finding(&recording, None);
     keys(&mut app, "<Home>");
     for width in [60, 80, 200] {
         let line = overview(&app, width);
@@ -275,7 +275,7 @@ fn many_findings_hide_no_failover() {
 fn a_finding_at_the_end_is_marked_there() {
     let case = case("sentinel-classic-crash.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let app = App::new(&recording, None);
+    let app = TuiApp::new(&recording, None);
     assert_eq!(
         recording.findings()[0].position,
         Some(CursorPosition(recording.records().len()))
@@ -287,7 +287,7 @@ fn a_finding_at_the_end_is_marked_there() {
 fn the_top_line_can_show_a_part() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let mut app = App::open_at_finding(&recording, None);
+    let mut app = TuiApp::open_at_finding(&recording, None);
     let all = screen(&app, 80, 24);
     keys(&mut app, "++");
     let zoom_level = screen(&app, 80, 24);
@@ -316,7 +316,7 @@ fn the_top_line_can_show_a_part() {
 fn a_node_that_is_cut_off_leaves_room_for_others() {
     let case = case("cluster-partition.json");
     let recording = Recording::new(&case, until(1_100)).expect("no panic");
-    let mut app = App::new(&recording, None);
+    let mut app = TuiApp::new(&recording, None);
     keys(&mut app, "<End>");
     assert_shows(
         &screen(&app, 120, 40),

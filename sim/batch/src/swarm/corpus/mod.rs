@@ -12,18 +12,20 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_generate::Draw;
-use rebound_generate::swarm::{Feature, Injection, Injector, Scene, TargetSide};
+use rebound_generate::swarm::{
+    FaultInjection, FaultInjector, InjectionTargetNode, StableRoleInterval, SwarmFaultKind,
+};
 
 use super::coverage::{AbstractState, SceneSequence};
-use super::trial::Trial;
+use super::trial::FaultSearchTrial;
 
 /// The maximum number of entries, which bounds the memory of a search.
 const MAX_ENTRIES: usize = 4_096;
 
 /// A trial with its scenes, each paired with the index of its corpus entry.
 struct CorpusRun {
-    trial: Trial,
-    scenes: Vec<(usize, Scene)>,
+    trial: FaultSearchTrial,
+    scenes: Vec<(usize, StableRoleInterval)>,
 }
 
 /// The record of one abstract state.
@@ -35,7 +37,7 @@ struct CorpusEntry {
     depth: usize,
     in_failover: bool,
     /// The injections not yet tried here. The list is refilled when it runs out.
-    untried: Vec<(Feature, TargetSide)>,
+    untried: Vec<(SwarmFaultKind, InjectionTargetNode)>,
     /// The number of trials that returned here. `gains` of them found something new.
     tries: u64,
     gains: u64,
@@ -53,7 +55,7 @@ impl Corpus {
     }
 
     /// Adds the states of a run. `is_new` says whether the run found something new.
-    pub(super) fn add(&mut self, trial: &Trial, route: &SceneSequence, is_new: bool) {
+    pub(super) fn add(&mut self, trial: &FaultSearchTrial, route: &SceneSequence, is_new: bool) {
         if let Some(entry) = trial.entry {
             self.entries[entry].gains += u64::from(is_new);
         }
@@ -93,7 +95,11 @@ impl Corpus {
 
     /// Returns a trial that goes back to a state and injects something there, or `None` if nothing
     /// can be injected. The remaining budget goes to other states of the same run.
-    pub(super) fn follow(&mut self, swarm: &Injector, draw: &mut Draw) -> Option<Trial> {
+    pub(super) fn follow(
+        &mut self,
+        swarm: &FaultInjector,
+        draw: &mut Draw,
+    ) -> Option<FaultSearchTrial> {
         let index = self.choose(swarm.budget(), draw)?;
         let entry = &mut self.entries[index];
         entry.tries += 1;
@@ -106,12 +112,12 @@ impl Corpus {
             .cloned()
             .chain([injection])
             .chain(companions);
-        let mut added: Vec<Injection> = added.take(swarm.budget()).collect();
+        let mut added: Vec<FaultInjection> = added.take(swarm.budget()).collect();
         while added.len() < swarm.budget() {
             let (other, scene) = self.elsewhere(&path, draw)?;
             added.push(swarm.aimed(self.entries[*other].next(swarm, draw)?, scene, draw));
         }
-        Some(Trial {
+        Some(FaultSearchTrial {
             added,
             seed: path.trial.seed,
             entry: Some(index),
@@ -127,11 +133,16 @@ impl Corpus {
     }
 
     /// Picks a scene of `path`: either one during a failover, or any, weighted by duration.
-    fn elsewhere<'p>(&self, path: &'p CorpusRun, draw: &mut Draw) -> Option<&'p (usize, Scene)> {
+    fn elsewhere<'p>(
+        &self,
+        path: &'p CorpusRun,
+        draw: &mut Draw,
+    ) -> Option<&'p (usize, StableRoleInterval)> {
         let aims = draw.once_in(2);
         let critical =
             |(index, _): &(usize, _)| u64::from(aims && self.entries[*index].in_failover);
-        let length = |(_, scene): &(_, Scene)| scene.until.since(scene.from).as_nanos();
+        let length =
+            |(_, scene): &(_, StableRoleInterval)| scene.until.since(scene.from).as_nanos();
         let drawn = weighted(&path.scenes, critical, draw);
         let drawn = drawn.or_else(|| weighted(&path.scenes, length, draw))?;
         path.scenes.get(drawn)
@@ -151,7 +162,7 @@ fn weighted<T>(all: &[T], weight: impl Fn(&T) -> u64, draw: &mut Draw) -> Option
 
 impl CorpusRun {
     /// Returns the injections that precede a scene.
-    fn up_to(&self, scene: usize) -> impl Iterator<Item = &Injection> {
+    fn up_to(&self, scene: usize) -> impl Iterator<Item = &FaultInjection> {
         let from = self.scenes[scene].1.from;
         (self.trial.added.iter()).filter(move |injection| injection.begins_by(from))
     }
@@ -168,9 +179,14 @@ impl CorpusEntry {
     }
 
     /// Picks an injection that has not been tried here.
-    fn next(&mut self, swarm: &Injector, draw: &mut Draw) -> Option<(Feature, TargetSide)> {
+    fn next(
+        &mut self,
+        swarm: &FaultInjector,
+        draw: &mut Draw,
+    ) -> Option<(SwarmFaultKind, InjectionTargetNode)> {
         if self.untried.is_empty() {
-            let at_both = |feature: &Feature| TargetSide::BOTH.map(|side| (*feature, side));
+            let at_both =
+                |feature: &SwarmFaultKind| InjectionTargetNode::BOTH.map(|side| (*feature, side));
             self.untried = swarm.features().iter().flat_map(at_both).collect();
         }
         let last = self.untried.len().checked_sub(1)?;

@@ -1,13 +1,13 @@
 //! Abstract states: the servers' roles and failover progress, without names, data or clocks.
 
 use rebound_engine::Time;
-use rebound_generate::swarm::{SENTINEL_DECISIONS, Scene};
+use rebound_generate::swarm::{SENTINEL_DECISIONS, StableRoleInterval};
 use rebound_sim::scenario::{Plan, StepTiming, Trigger};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Role, ServerEvent};
 
-use super::point::{CoveragePhase, InFlight};
+use super::point::{CoveragePhase, InFlightMessageKind};
 
 /// The abstract state of one node.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,12 +18,12 @@ struct NodeSummary {
     has_changed: bool,
     link: LinkState,
     failover: FailoverState,
-    candidacy: Candidacy,
+    candidacy: ReplicaElectionProgress,
 }
 
 /// The progress of a cluster replica in replacing its primary.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Candidacy {
+enum ReplicaElectionProgress {
     #[default]
     None,
     Waits,
@@ -35,7 +35,7 @@ enum Candidacy {
 pub(crate) struct AbstractState {
     /// Sorted, so that states which differ only by a permutation of nodes are equal.
     parts: Vec<NodeSummary>,
-    in_flight: InFlight,
+    in_flight: InFlightMessageKind,
     /// The latest decision of a Sentinel.
     decided: Option<SentinelEvent>,
     /// True while a fault affects a server or a link between servers.
@@ -55,13 +55,13 @@ impl AbstractState {
             | CoveragePhase::TooManyPrimaries => self
                 .parts
                 .iter()
-                .any(|part| part.candidacy == Candidacy::Waits),
+                .any(|part| part.candidacy == ReplicaElectionProgress::Waits),
         }
     }
 }
 
 /// The scenes of a run, in order.
-pub(crate) type SceneSequence = Vec<(AbstractState, Scene)>;
+pub(crate) type SceneSequence = Vec<(AbstractState, StableRoleInterval)>;
 
 /// A run with more scenes than this is repeating itself.
 const MAX_SCENES: usize = 100;
@@ -71,7 +71,7 @@ pub(super) struct AbstractStateTracker<'p> {
     plan: &'p Plan,
     parts: Vec<NodeSummary>,
     /// The template for the next scene.
-    scene: Scene,
+    scene: StableRoleInterval,
     /// A bit for each Sentinel that is attempting a failover.
     trying: u64,
     decided: Option<SentinelEvent>,
@@ -79,7 +79,7 @@ pub(super) struct AbstractStateTracker<'p> {
     /// The latest firing of each trigger.
     fired: Vec<(Trigger, Time)>,
     pub(super) phase: CoveragePhase,
-    pub(super) in_flight: InFlight,
+    pub(super) in_flight: InFlightMessageKind,
     pub(super) route: SceneSequence,
 }
 
@@ -96,13 +96,13 @@ impl<'p> AbstractStateTracker<'p> {
         let mut servers = AbstractStateTracker {
             plan,
             parts: parts.collect(),
-            scene: Scene::opening(plan),
+            scene: StableRoleInterval::opening(plan),
             trying: 0,
             decided: None,
             active_faults: 0,
             fired: Vec::new(),
             phase: CoveragePhase::default(),
-            in_flight: InFlight::default(),
+            in_flight: InFlightMessageKind::default(),
             route: Vec::new(),
         };
         servers.changed(Time::ZERO, None);
@@ -134,7 +134,7 @@ impl<'p> AbstractStateTracker<'p> {
                         Role::Replica => (Some(Trigger::Demoted(id)), [Some(id), primary]),
                     };
                     part.has_changed ^= part.role != role;
-                    part.candidacy = Candidacy::None;
+                    part.candidacy = ReplicaElectionProgress::None;
                 }
                 (part.is_dead, part.role, part.link) = (false, role, link);
             }
@@ -146,16 +146,16 @@ impl<'p> AbstractStateTracker<'p> {
             }
             ServerEvent::Cluster(
                 ClusterEvent::ElectionPlanned { .. } | ClusterEvent::ElectionReset { .. },
-            ) => self.set_candidacy(id, Candidacy::Waits),
+            ) => self.set_candidacy(id, ReplicaElectionProgress::Waits),
             ServerEvent::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
-                self.set_candidacy(replica, Candidacy::Waits);
+                self.set_candidacy(replica, ReplicaElectionProgress::Waits);
             }
             ServerEvent::Cluster(ClusterEvent::ElectionStarted { .. }) => {
-                self.set_candidacy(id, Candidacy::AsksForVotes);
+                self.set_candidacy(id, ReplicaElectionProgress::AsksForVotes);
             }
             ServerEvent::Cluster(
                 ClusterEvent::CannotFailOver { .. } | ClusterEvent::ManualFailoverEnded { .. },
-            ) => part.candidacy = Candidacy::None,
+            ) => part.candidacy = ReplicaElectionProgress::None,
             ServerEvent::Gate { .. }
             | ServerEvent::Released { .. }
             | ServerEvent::Operator { .. }
@@ -168,7 +168,7 @@ impl<'p> AbstractStateTracker<'p> {
         self.changed(at, trigger);
     }
 
-    fn set_candidacy(&mut self, node: NodeId, candidacy: Candidacy) {
+    fn set_candidacy(&mut self, node: NodeId, candidacy: ReplicaElectionProgress) {
         let index = usize::from(node.0);
         self.parts[index].candidacy = candidacy;
         self.scene.about = [self.scene.primaries[index], Some(node)];
@@ -263,7 +263,7 @@ impl<'p> AbstractStateTracker<'p> {
             Some((_, last)) => last.until = at,
             None => {}
         }
-        let scene = Scene {
+        let scene = StableRoleInterval {
             from: at,
             occasion: occasion.unwrap_or(StepTiming::At(just_after(at))),
             ..self.scene.clone()
@@ -292,7 +292,9 @@ impl<'p> AbstractStateTracker<'p> {
             return CoveragePhase::InProgress;
         } else if any(|part| part.failover == FailoverState::WaitForSync) {
             return CoveragePhase::WaitingForSync;
-        } else if self.trying != 0 || any(|part| part.candidacy == Candidacy::AsksForVotes) {
+        } else if self.trying != 0
+            || any(|part| part.candidacy == ReplicaElectionProgress::AsksForVotes)
+        {
             return CoveragePhase::Election;
         }
         let now = (self.parts.iter()).filter(|part| !part.is_dead && part.role == Role::Primary);

@@ -2,12 +2,12 @@
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::FaultKind;
-use rebound_sim::valkey::{Behaviour, Demotion, Gate, Role, WhileInProgress};
+use rebound_sim::valkey::{Behaviour, Demotion, Gate, RedirectDuringFailover, Role};
 use strum::VariantArray;
 
 use super::CoveragePoint;
 use super::point::{
-    CommandAccess, CoverageEvent, CoverageMessage, CoveragePhase, GateAction, InFlight,
+    CommandAccess, CoverageEvent, CoverageMessage, CoveragePhase, GateAction, InFlightMessageKind,
     ReceiverRole,
 };
 
@@ -54,14 +54,14 @@ impl CoverageDomain {
     }
 
     /// Returns the possible kinds of message in flight.
-    pub(crate) fn in_flight(&self) -> impl Iterator<Item = InFlight> {
-        let can_be = |in_flight: &&InFlight| match in_flight {
-            InFlight::Nothing => true,
-            InFlight::Snapshot | InFlight::SyncReply => self.several_nodes,
-            InFlight::HandOver => self.several_nodes && !self.cluster,
-            InFlight::Vote => self.cluster,
+    pub(crate) fn in_flight(&self) -> impl Iterator<Item = InFlightMessageKind> {
+        let can_be = |in_flight: &&InFlightMessageKind| match in_flight {
+            InFlightMessageKind::Nothing => true,
+            InFlightMessageKind::Snapshot | InFlightMessageKind::SyncReply => self.several_nodes,
+            InFlightMessageKind::HandOver => self.several_nodes && !self.cluster,
+            InFlightMessageKind::Vote => self.cluster,
         };
-        InFlight::VARIANTS.iter().filter(can_be).copied()
+        InFlightMessageKind::VARIANTS.iter().filter(can_be).copied()
     }
 
     /// Returns the reachable coverage points.
@@ -116,7 +116,7 @@ impl CoverageDomain {
             Gate::StandaloneRedirect => {
                 let mut behaviours = self.behaviours.iter();
                 let postpones =
-                    behaviours.any(|one| one.while_in_progress == WhileInProgress::Postpone);
+                    behaviours.any(|one| one.while_in_progress == RedirectDuringFailover::Postpone);
                 let fits = outcome == GateAction::Redirects
                     || outcome == GateAction::Postpones && postpones;
                 fits && is_replica && !self.cluster

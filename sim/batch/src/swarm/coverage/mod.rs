@@ -7,13 +7,13 @@ mod point;
 mod report;
 mod sink;
 
-pub use report::{CoverageReport, Unvisited};
+pub use report::{CoverageReport, UncoveredEvents};
 
 pub(crate) use abstract_state::{AbstractState, SceneSequence};
 pub(crate) use domain::CoverageDomain;
 pub(crate) use sink::CoverageSink;
 
-use point::{CoverageEvent, CoveragePhase, InFlight, POINTS};
+use point::{CoverageEvent, CoveragePhase, InFlightMessageKind, POINTS};
 
 /// The index of a coverage point.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,7 +21,11 @@ pub(crate) struct CoveragePoint(usize);
 
 impl CoveragePoint {
     #[inline]
-    fn new(event_kind: CoverageEvent, phase: CoveragePhase, in_flight: InFlight) -> CoveragePoint {
+    fn new(
+        event_kind: CoverageEvent,
+        phase: CoveragePhase,
+        in_flight: InFlightMessageKind,
+    ) -> CoveragePoint {
         CoveragePoint(event_kind.point(phase, in_flight))
     }
 }

@@ -26,7 +26,7 @@ pub(crate) enum CoveragePhase {
 /// The most failover-critical message in flight between servers, in ascending order of priority.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
 #[repr(u8)]
-pub(crate) enum InFlight {
+pub(crate) enum InFlightMessageKind {
     /// None of the following.
     #[default]
     Nothing,
@@ -114,7 +114,7 @@ const ARRIVED: usize = ReceiverRole::COUNT * CoverageMessage::COUNT;
 /// The number of kinds of event.
 const EVENT_KINDS: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
 /// The number of coverage points.
-pub(crate) const POINTS: usize = CoveragePhase::COUNT * InFlight::COUNT * EVENT_KINDS;
+pub(crate) const POINTS: usize = CoveragePhase::COUNT * InFlightMessageKind::COUNT * EVENT_KINDS;
 
 impl CoverageEvent {
     /// Returns all kinds of event, in the order of their numbers.
@@ -162,8 +162,9 @@ impl CoverageEvent {
 
     /// Returns the index of the point for this event, phase and message in flight.
     #[inline]
-    pub(crate) fn point(self, phase: CoveragePhase, in_flight: InFlight) -> usize {
-        (phase as usize * InFlight::COUNT + in_flight as usize) * EVENT_KINDS + self.number()
+    pub(crate) fn point(self, phase: CoveragePhase, in_flight: InFlightMessageKind) -> usize {
+        (phase as usize * InFlightMessageKind::COUNT + in_flight as usize) * EVENT_KINDS
+            + self.number()
     }
 }
 
@@ -177,7 +178,7 @@ mod tests {
         assert_eq!(all.len(), EVENT_KINDS);
         let mut number = 0;
         for phase in CoveragePhase::VARIANTS {
-            for in_flight in InFlight::VARIANTS {
+            for in_flight in InFlightMessageKind::VARIANTS {
                 for event_kind in &all {
                     assert_eq!(
                         event_kind.point(*phase, *in_flight),

@@ -23,13 +23,14 @@ pub struct CoverageReport {
     pub seeds_without_new: u64,
     /// The events that never occurred, by phase. Those that occurred in no phase come first and are
     /// not repeated.
-    pub never: Vec<Unvisited>,
+    pub never: Vec<UncoveredEvents>,
 }
 
 /// The events that never occurred in one phase.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Unvisited {
+#[serde(rename = "Unvisited")]
+pub struct UncoveredEvents {
     /// The phase, such as `while waiting-for-sync`.
     pub phase: String,
     /// The events, such as `StandaloneRedirect redirects at a replica`.
@@ -59,11 +60,11 @@ impl Coverage {
         };
         let is_seen =
             |phases: &BTreeMap<CoveragePhase, bool>| phases.values().any(|event_kind| *event_kind);
-        let at_all = Unvisited {
+        let at_all = UncoveredEvents {
             phase: "at any time".to_owned(),
             what: never(&|phases| !is_seen(phases)),
         };
-        let by_phase = domain.phases().map(|phase| Unvisited {
+        let by_phase = domain.phases().map(|phase| UncoveredEvents {
             phase: describe_phase(phase).to_owned(),
             what: never(&|phases| is_seen(phases) && phases.get(&phase) == Some(&false)),
         });

@@ -3,21 +3,21 @@
 use rebound_engine::Time;
 use rebound_net::{ConnId, TcpEvent};
 use rebound_sim::scenario::{HostRole, Plan, Trigger, TriggerMessage};
-use rebound_sim::trace::{Event, Record, Sending, Sink, TraceLevel};
+use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{
     BusKind, Command, CommandKind, Flags, GateVerdict, Message, Reply, Request, Role, ServerEvent,
 };
 
 use super::abstract_state::AbstractStateTracker;
 use super::point::{
-    CommandAccess, CoverageEvent, CoverageMessage, GateAction, InFlight, ReceiverRole,
+    CommandAccess, CoverageEvent, CoverageMessage, GateAction, InFlightMessageKind, ReceiverRole,
 };
 use super::{Coverage, CoveragePoint, RunCoverage};
 
 pub(crate) struct CoverageSink<'p> {
     plan: &'p Plan,
     servers: AbstractStateTracker<'p>,
-    in_flight: Vec<(ConnId, InFlight)>,
+    in_flight: Vec<(ConnId, InFlightMessageKind)>,
     points: Coverage,
     /// The time of the latest record. A message counts as in flight from the turn that sends it,
     /// although it leaves slightly later.
@@ -135,10 +135,11 @@ impl Sink for CoverageSink<'_> {
         self.visit(CoverageEvent::Changed);
     }
 
-    fn sent(&mut self, sending: &Sending) {
+    fn sent(&mut self, sending: &OutgoingMessage) {
         if let Some(what) = critical_class(&sending.message) {
             self.in_flight.push((sending.conn, what));
-            let asks = (self.plan.node_at(sending.from)).filter(|_| what == InFlight::HandOver);
+            let asks =
+                (self.plan.node_at(sending.from)).filter(|_| what == InFlightMessageKind::HandOver);
             let trigger = asks.map(|node| Trigger::Sends(node, TriggerMessage::PsyncFailover));
             self.changed(self.now, trigger);
         }
@@ -156,12 +157,12 @@ fn purpose(command: CommandKind) -> CommandAccess {
 }
 
 /// Classifies a message that is critical to a failover while it is in flight.
-fn critical_class(message: &Message) -> Option<InFlight> {
+fn critical_class(message: &Message) -> Option<InFlightMessageKind> {
     match classify(message) {
-        CoverageMessage::HandOver => Some(InFlight::HandOver),
-        CoverageMessage::SyncReply => Some(InFlight::SyncReply),
-        CoverageMessage::Vote => Some(InFlight::Vote),
-        CoverageMessage::Snapshot => Some(InFlight::Snapshot),
+        CoverageMessage::HandOver => Some(InFlightMessageKind::HandOver),
+        CoverageMessage::SyncReply => Some(InFlightMessageKind::SyncReply),
+        CoverageMessage::Vote => Some(InFlightMessageKind::Vote),
+        CoverageMessage::Snapshot => Some(InFlightMessageKind::Snapshot),
         CoverageMessage::Command
         | CoverageMessage::Request
         | CoverageMessage::ReplConf

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_sim::scenario::parse;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 use strum::VariantArray;
 
 use super::*;
@@ -12,7 +12,7 @@ use super::*;
 #[test]
 fn runs_stay_within_the_domain() {
     let all = CoveragePhase::VARIANTS.iter().flat_map(|phase| {
-        let in_flight = InFlight::VARIANTS.iter();
+        let in_flight = InFlightMessageKind::VARIANTS.iter();
         in_flight.flat_map(move |what| CoverageEvent::all().map(move |seen| (seen, *phase, *what)))
     });
     let names: BTreeMap<CoveragePoint, _> = all
@@ -23,7 +23,7 @@ fn runs_stay_within_the_domain() {
         let text = rebound_generate::scenario(seed).to_string();
         let plan = Arc::new(parse(&text, "random.json").expect("a scenario"));
         let behaviour = plan.behaviour;
-        let mut runner = Runner::new(Arc::clone(&plan), behaviour);
+        let mut runner = ScenarioRunner::new(Arc::clone(&plan), behaviour);
         let mut sink = CoverageSink::new(&plan);
         runner.run(seed, &mut sink);
         let visited = sink.visited().points;

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use rebound_host::resp::{Decoder, encode};
+use rebound_host::resp::{RespDecoder, encode};
 use tokio::net::TcpStream;
 
 use super::relay::{read, write_all};
@@ -10,7 +10,7 @@ use crate::answer::Resp;
 
 pub struct DirectConnection {
     stream: TcpStream,
-    decoder: Decoder,
+    decoder: RespDecoder,
 }
 
 impl DirectConnection {
@@ -20,7 +20,7 @@ impl DirectConnection {
         stream.set_nodelay(true)?;
         Ok(DirectConnection {
             stream,
-            decoder: Decoder::default(),
+            decoder: RespDecoder::default(),
         })
     }
 
@@ -84,7 +84,7 @@ mod tests {
         let port = listener.local_addr().expect("an address").port();
         let server = async {
             let (stream, _) = listener.accept().await.expect("a connection");
-            let (mut decoder, mut buffer, mut asked) = (Decoder::default(), [0; 512], 0);
+            let (mut decoder, mut buffer, mut asked) = (RespDecoder::default(), [0; 512], 0);
             while asked < 3 {
                 let length = read(&stream, &mut buffer).await.expect("bytes");
                 decoder.push(&buffer[..length]);

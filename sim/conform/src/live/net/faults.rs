@@ -23,7 +23,7 @@ struct OpenConnection {
 
 /// The active faults and the open connections of all paths.
 #[derive(Default)]
-pub struct LivePaths {
+pub struct LiveNetworkFaults {
     faults: RefCell<Vec<ActiveFault>>,
     links: RefCell<Vec<OpenConnection>>,
     refusing: RefCell<Vec<HostId>>,
@@ -33,7 +33,7 @@ pub struct LivePaths {
 
 /// Keeps a connection registered, so that it can be reset, until this is dropped.
 pub struct ConnectionGuard<'a> {
-    paths: &'a LivePaths,
+    paths: &'a LiveNetworkFaults,
     number: u64,
     /// Notified when the connection is reset.
     pub reset: Rc<Notify>,
@@ -53,13 +53,13 @@ pub(crate) fn duration(span: Duration) -> time::Duration {
     time::Duration::from_nanos(span.as_nanos())
 }
 
-impl LivePaths {
+impl LiveNetworkFaults {
     fn number(&self) -> u64 {
         self.next.set(self.next.get() + 1);
         self.next.get()
     }
 
-    /// Starts a fault on some paths, and returns its number for [`LivePaths::mend`].
+    /// Starts a fault on some paths, and returns its number for [`LiveNetworkFaults::mend`].
     pub fn add_fault(&self, paths: Vec<(HostId, HostId)>, what: PathFault) -> u64 {
         let number = self.number();
         self.faults.borrow_mut().push(ActiveFault {
@@ -223,7 +223,7 @@ mod tests {
 
     #[test]
     fn a_clog_holds_its_direction_until_it_is_over() {
-        let paths = LivePaths::default();
+        let paths = LiveNetworkFaults::default();
         let clog = paths.add_fault(vec![ENDS], PathFault::Clog(Some(Direction::Forward)));
         let second = paths.add_fault(vec![ENDS], PathFault::Clog(None));
         assert!(paths.held(ENDS, Direction::Backward));
@@ -237,7 +237,7 @@ mod tests {
 
     #[test]
     fn a_cut_loses_and_does_not_hold() {
-        let paths = LivePaths::default();
+        let paths = LiveNetworkFaults::default();
         let cut = paths.add_fault(vec![ENDS], PathFault::Cut(Some(Direction::Backward)));
         assert!(paths.cut(ENDS, Direction::Backward));
         assert!(!paths.cut(ENDS, Direction::Forward));
@@ -248,7 +248,7 @@ mod tests {
 
     #[test]
     fn refusals_are_counted() {
-        let paths = LivePaths::default();
+        let paths = LiveNetworkFaults::default();
         paths.refuse(HostId(1), true);
         paths.refuse(HostId(1), true);
         paths.refuse(HostId(1), false);

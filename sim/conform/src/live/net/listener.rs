@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-use super::faults::LivePaths;
+use super::faults::LiveNetworkFaults;
 use crate::live::error::LiveError;
 use crate::live::process::ports::free_port;
 
@@ -72,7 +72,10 @@ impl ProxyListener {
     }
 
     /// Waits for the next connection. Returns `None` if the path faults change first.
-    pub(crate) async fn accept(&self, paths: &LivePaths) -> Option<(TcpStream, SocketAddr)> {
+    pub(crate) async fn accept(
+        &self,
+        paths: &LiveNetworkFaults,
+    ) -> Option<(TcpStream, SocketAddr)> {
         let Some(listener) = self.listener() else {
             paths.change().await;
             return None;

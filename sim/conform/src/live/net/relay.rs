@@ -13,10 +13,10 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::faults::{LivePaths, duration};
+use super::faults::{LiveNetworkFaults, duration};
 
 /// Bytes in flight, with an annotation of type `T`.
-pub struct RelayChunk<T> {
+pub struct DelayedBytes<T> {
     sent: Instant,
     delay: Duration,
     /// True if the path was cut at the time of sending.
@@ -28,18 +28,18 @@ pub struct RelayChunk<T> {
 
 /// The emulated path of the connections that one host opens to another.
 #[derive(Copy, Clone)]
-pub struct RelayPath<'a> {
+pub struct EmulatedNetworkPath<'a> {
     /// The source of the base latencies and of TCP's timers.
     pub plan: &'a Plan,
-    pub paths: &'a LivePaths,
+    pub paths: &'a LiveNetworkFaults,
     /// The connecting host and the accepting host.
     pub ends: (HostId, HostId),
 }
 
-/// One direction of a [`RelayPath`].
+/// One direction of a [`EmulatedNetworkPath`].
 #[derive(Copy, Clone)]
-pub struct RelayLane<'a> {
-    pub route: RelayPath<'a>,
+pub struct EmulatedPathDirection<'a> {
+    pub route: EmulatedNetworkPath<'a>,
     pub way: Direction,
 }
 
@@ -48,10 +48,10 @@ fn span(time: Duration) -> Span {
     Span(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
 }
 
-impl<'a> RelayPath<'a> {
+impl<'a> EmulatedNetworkPath<'a> {
     /// Returns the forward and the backward direction.
-    pub fn lanes(self) -> [RelayLane<'a>; 2] {
-        Direction::BOTH.map(|way| RelayLane { route: self, way })
+    pub fn lanes(self) -> [EmulatedPathDirection<'a>; 2] {
+        Direction::BOTH.map(|way| EmulatedPathDirection { route: self, way })
     }
 
     /// Waits for one round trip.
@@ -65,7 +65,7 @@ impl<'a> RelayPath<'a> {
     pub(crate) async fn handshake(&self) {
         let began = Instant::now();
         let lanes = self.lanes();
-        while lanes.iter().any(RelayLane::is_cut) {
+        while lanes.iter().any(EmulatedPathDirection::is_cut) {
             for lane in &lanes {
                 self.paths.wait_until_uncut(self.ends, lane.way).await;
             }
@@ -80,15 +80,15 @@ impl<'a> RelayPath<'a> {
     }
 }
 
-impl RelayLane<'_> {
+impl EmulatedPathDirection<'_> {
     fn is_cut(&self) -> bool {
         self.route.paths.cut(self.route.ends, self.way)
     }
 
     /// Stamps `bytes` with the current time and the current state of the path.
-    pub fn send<T>(&self, bytes: Vec<u8>, note: T) -> RelayChunk<T> {
-        let RelayPath { plan, paths, ends } = self.route;
-        RelayChunk {
+    pub fn send<T>(&self, bytes: Vec<u8>, note: T) -> DelayedBytes<T> {
+        let EmulatedNetworkPath { plan, paths, ends } = self.route;
+        DelayedBytes {
             sent: Instant::now(),
             delay: paths.delay(plan, ends, self.way),
             lost: self.is_cut(),
@@ -99,8 +99,8 @@ impl RelayLane<'_> {
 
     /// Waits until a chunk arrives, and returns whether it was delayed. `resumed` is the time of
     /// the last successful retransmission, which also carries every chunk sent before it.
-    async fn arrival<T>(&self, chunk: &RelayChunk<T>, resumed: &mut Option<Instant>) -> bool {
-        let RelayPath { plan, paths, ends } = self.route;
+    async fn arrival<T>(&self, chunk: &DelayedBytes<T>, resumed: &mut Option<Instant>) -> bool {
+        let EmulatedNetworkPath { plan, paths, ends } = self.route;
         let mut late = false;
         if chunk.lost && resumed.is_none_or(|resumed| resumed < chunk.sent) {
             late = true;
@@ -138,9 +138,9 @@ impl RelayLane<'_> {
 /// Reads `from` until it closes, and queues each chunk, followed by an empty one. `note` annotates
 /// each chunk and may delay it. `first` holds bytes that were already read.
 pub async fn collect<T: Default>(
-    lane: RelayLane<'_>,
+    lane: EmulatedPathDirection<'_>,
     (first, from): (Vec<u8>, &TcpStream),
-    to: UnboundedSender<RelayChunk<T>>,
+    to: UnboundedSender<DelayedBytes<T>>,
     mut note: impl AsyncFnMut(&[u8]) -> T,
 ) {
     let mut bytes = first;
@@ -164,9 +164,9 @@ pub async fn collect<T: Default>(
 
 /// Passes each queued chunk to `arrived` at its arrival time, until the connection ends.
 pub async fn deliver<T>(
-    lane: RelayLane<'_>,
-    mut from: UnboundedReceiver<RelayChunk<T>>,
-    mut arrived: impl AsyncFnMut(RelayChunk<T>, bool) -> std::io::Result<()>,
+    lane: EmulatedPathDirection<'_>,
+    mut from: UnboundedReceiver<DelayedBytes<T>>,
+    mut arrived: impl AsyncFnMut(DelayedBytes<T>, bool) -> std::io::Result<()>,
 ) {
     let mut resumed = None;
     while let Some(chunk) = from.recv().await {
@@ -210,16 +210,20 @@ mod tests {
         r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
 
     /// Returns the virtual milliseconds that `what` takes under a fault that ends after `lasts`.
-    async fn takes(fault: PathFault, lasts: u64, what: impl AsyncFnOnce(RelayPath<'_>)) -> u128 {
+    async fn takes(
+        fault: PathFault,
+        lasts: u64,
+        what: impl AsyncFnOnce(EmulatedNetworkPath<'_>),
+    ) -> u128 {
         let plan = parse(SCENARIO, "two.json").expect("a scenario");
-        let paths = LivePaths::default();
+        let paths = LiveNetworkFaults::default();
         let number = paths.add_fault(vec![ENDS], fault);
         let mend = async {
             sleep(Duration::from_millis(lasts)).await;
             paths.remove_fault(number);
         };
         let begins = Instant::now();
-        let route = RelayPath {
+        let route = EmulatedNetworkPath {
             plan: &plan,
             paths: &paths,
             ends: ENDS,
@@ -234,7 +238,7 @@ mod tests {
         ended.as_millis()
     }
 
-    async fn there(route: RelayPath<'_>) {
+    async fn there(route: EmulatedNetworkPath<'_>) {
         route.lanes()[0].pass().await;
     }
 
@@ -242,7 +246,7 @@ mod tests {
     async fn data_lost_in_a_cut_is_retransmitted() {
         let cut = PathFault::Cut(Some(Direction::Forward));
         assert_eq!(takes(cut, 500, there).await, 800);
-        let back = async |route: RelayPath<'_>| route.lanes()[1].pass().await;
+        let back = async |route: EmulatedNetworkPath<'_>| route.lanes()[1].pass().await;
         assert_eq!(takes(cut, 500, back).await, 0);
         assert_eq!(takes(PathFault::Clog(None), 500, there).await, 500);
     }
@@ -250,7 +254,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_retransmission_carries_all_lost_data() {
         let cut = PathFault::Cut(None);
-        let three = async |route: RelayPath<'_>| {
+        let three = async |route: EmulatedNetworkPath<'_>| {
             let (sender, receiver) = tokio::sync::mpsc::unbounded_channel();
             let lane = route.lanes()[0];
             for text in ["one", "two", ""] {
@@ -266,7 +270,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_connection_takes_a_round_trip_and_a_lost_one_a_second() {
-        let shake = async |route: RelayPath<'_>| route.handshake().await;
+        let shake = async |route: EmulatedNetworkPath<'_>| route.handshake().await;
         let slow = PathFault::Spike(Span::millis(150));
         assert_eq!(takes(slow, 5_000, shake).await, 300);
         assert_eq!(takes(PathFault::Cut(None), 300, shake).await, 1_000);

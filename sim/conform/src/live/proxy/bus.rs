@@ -5,12 +5,12 @@ use std::rc::Rc;
 use rebound_sim::valkey::NodeId;
 
 use super::tcp::{self, ProxyRoute};
-use crate::live::context::{LiveContext, bus_proxy_name, node_letter};
+use crate::live::context::{LiveRunState, bus_proxy_name, node_letter};
 use crate::live::net::listener::ProxyListener;
-use crate::recording::LineEvent;
+use crate::recording::RecordedEvent;
 
 /// Accepts bus connections from the other nodes until the run ends.
-pub(crate) async fn serve(context: Rc<LiveContext>, node: NodeId, listener: ProxyListener) {
+pub(crate) async fn serve(context: Rc<LiveRunState>, node: NodeId, listener: ProxyListener) {
     let Some(ports) = context.node(node).ports.bus else {
         return;
     };
@@ -18,7 +18,7 @@ pub(crate) async fn serve(context: Rc<LiveContext>, node: NodeId, listener: Prox
     let link_from = |peer| {
         links += 1;
         let from = context.connecting_node(node, peer);
-        let event = LineEvent::PxAccept {
+        let event = RecordedEvent::PxAccept {
             link: links,
             from: Some(node_letter(from)),
         };

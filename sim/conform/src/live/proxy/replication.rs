@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use rebound_host::resp::Decoder;
+use rebound_host::resp::RespDecoder;
 use rebound_net::Direction;
 use rebound_sim::scenario::{Trigger, TriggerMessage};
 use rebound_sim::valkey::{FailoverState, NodeId, Role};
@@ -16,13 +16,13 @@ use super::tcp::{self, ProxyRoute};
 use crate::answer::Resp;
 use crate::live::context::node_letter;
 use crate::live::net::listener::ProxyListener;
-use crate::live::net::relay::{RelayLane, collect, deliver, write_all};
+use crate::live::net::relay::{EmulatedPathDirection, collect, deliver, write_all};
 use crate::live::timeline::{LiveTimeline, ReplySignal};
-use crate::recording::{LineEvent, ProxyDirection};
+use crate::recording::{ProxyDirection, RecordedEvent};
 
 /// A request or a reply in a replication handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum HandshakeItem {
+enum ReplicationHandshakeMessage {
     Request(&'static str),
     Reply(String),
 }
@@ -34,8 +34,8 @@ struct ReplicationConnection {
     to: NodeId,
     /// True if the connecting node is executing `FAILOVER`.
     hands_over: bool,
-    requests: RefCell<Decoder>,
-    answers: RefCell<Decoder>,
+    requests: RefCell<RespDecoder>,
+    answers: RefCell<RespDecoder>,
     /// True once `PSYNC … FAILOVER` has been forwarded.
     asked_failover: Cell<bool>,
     /// True once the handshake is over and the replication stream flows.
@@ -70,8 +70,8 @@ pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: Proxy
     loop {
         let open = !context.paths.refuses(context.host(node));
         match listener.set(open) {
-            Ok(true) if open => context.record_line(&who, LineEvent::PxListen),
-            Ok(true) => context.record_line(&who, LineEvent::PxRefuse),
+            Ok(true) if open => context.record_line(&who, RecordedEvent::PxListen),
+            Ok(true) => context.record_line(&who, RecordedEvent::PxRefuse),
             Ok(false) => {}
             Err(error) => {
                 context.fail(format!(
@@ -112,7 +112,7 @@ fn open_connection(
 ) -> ReplicationConnection {
     let context = &timeline.context;
     let told_apart = context.node(from).ports.from.is_some();
-    let event = LineEvent::PxAccept {
+    let event = RecordedEvent::PxAccept {
         link: number,
         from: told_apart.then(|| node_letter(from)),
     };
@@ -187,7 +187,7 @@ async fn forward_lane(
     timeline: &LiveTimeline,
     link: &ReplicationConnection,
     who: &str,
-    lane: RelayLane<'_>,
+    lane: EmulatedPathDirection<'_>,
     from: (Vec<u8>, &TcpStream),
     to: &TcpStream,
 ) {
@@ -198,7 +198,7 @@ async fn forward_lane(
     };
     let (sender, receiver) = mpsc::unbounded_channel();
     let collected = collect(lane, from, sender, async |bytes| {
-        let event = LineEvent::Px {
+        let event = RecordedEvent::Px {
             link: link.number,
             dir,
             n: bytes.len() as u64,
@@ -209,7 +209,7 @@ async fn forward_lane(
             Direction::Forward => parse_requests(link, bytes),
             Direction::Backward => parse_replies(link, bytes),
         };
-        if items.contains(&HandshakeItem::Request("REPLCONF capa")) {
+        if items.contains(&ReplicationHandshakeMessage::Request("REPLCONF capa")) {
             // Nagle's algorithm would hold this until the far end acknowledges the previous write.
             // The proxy's kernel acknowledged it at once, so emulate the round trip.
             lane.route.round_trip().await;
@@ -226,7 +226,7 @@ async fn forward_lane(
     let handed = deliver(lane, receiver, async |chunk, late| {
         write_all(to, &chunk.bytes).await?;
         if late {
-            let event = LineEvent::PxFwd {
+            let event = RecordedEvent::PxFwd {
                 link: link.number,
                 dir,
                 n: chunk.bytes.len() as u64,
@@ -244,7 +244,7 @@ async fn forward_lane(
 }
 
 /// Parses the handshake requests in `bytes`.
-fn parse_requests(link: &ReplicationConnection, bytes: &[u8]) -> Vec<HandshakeItem> {
+fn parse_requests(link: &ReplicationConnection, bytes: &[u8]) -> Vec<ReplicationHandshakeMessage> {
     let mut decoder = link.requests.borrow_mut();
     decoder.push(bytes);
     let mut items = Vec::new();
@@ -268,13 +268,13 @@ fn parse_requests(link: &ReplicationConnection, bytes: &[u8]) -> Vec<HandshakeIt
             ("psync", _) => "PSYNC",
             _ => continue,
         };
-        items.push(HandshakeItem::Request(what));
+        items.push(ReplicationHandshakeMessage::Request(what));
     }
     items
 }
 
 /// Parses the handshake replies in `bytes`.
-fn parse_replies(link: &ReplicationConnection, bytes: &[u8]) -> Vec<HandshakeItem> {
+fn parse_replies(link: &ReplicationConnection, bytes: &[u8]) -> Vec<ReplicationHandshakeMessage> {
     let mut items = Vec::new();
     if link.streams.get() {
         return items;
@@ -288,7 +288,7 @@ fn parse_replies(link: &ReplicationConnection, bytes: &[u8]) -> Vec<HandshakeIte
             Resp::Int(_) | Resp::Bulk(_) | Resp::Nil | Resp::Array(_) => continue,
         };
         let ends = text == "+CONTINUE" || text == "+FULLRESYNC";
-        items.push(HandshakeItem::Reply(text));
+        items.push(ReplicationHandshakeMessage::Reply(text));
         if ends {
             link.streams.set(true);
             break;
@@ -301,20 +301,20 @@ fn parse_replies(link: &ReplicationConnection, bytes: &[u8]) -> Vec<HandshakeIte
 fn before_forwarding(
     timeline: &LiveTimeline,
     link: &ReplicationConnection,
-    items: &[HandshakeItem],
+    items: &[ReplicationHandshakeMessage],
 ) -> Vec<ReplySignal> {
     let mut due = Vec::new();
     let sends = |node, message| timeline.trigger(Trigger::Sends(node, message));
     for each in items {
         match each {
-            HandshakeItem::Request("PSYNC FAILOVER") => {
+            ReplicationHandshakeMessage::Request("PSYNC FAILOVER") => {
                 due.extend(sends(link.from, TriggerMessage::PsyncFailover));
             }
-            HandshakeItem::Request("PING") if link.hands_over => {
+            ReplicationHandshakeMessage::Request("PING") if link.hands_over => {
                 due.extend(sends(link.from, TriggerMessage::HandshakePing));
             }
-            HandshakeItem::Request(_) => {}
-            HandshakeItem::Reply(text) if link.asked_failover.get() => {
+            ReplicationHandshakeMessage::Request(_) => {}
+            ReplicationHandshakeMessage::Reply(text) if link.asked_failover.get() => {
                 // The target has certainly received the request, and its reply is not delivered
                 // yet.
                 let received = Trigger::Receives(link.to, TriggerMessage::PsyncFailover);
@@ -324,7 +324,7 @@ fn before_forwarding(
                     due.extend(timeline.role(link.to, Role::Primary, timeline.context.now()));
                 }
             }
-            HandshakeItem::Reply(_) => {}
+            ReplicationHandshakeMessage::Reply(_) => {}
         }
     }
     due
@@ -334,7 +334,7 @@ fn before_forwarding(
 fn after_forwarding(
     timeline: &LiveTimeline,
     link: &ReplicationConnection,
-    items: Vec<HandshakeItem>,
+    items: Vec<ReplicationHandshakeMessage>,
 ) {
     let context = &timeline.context;
     let at = context.scenario_time();
@@ -343,7 +343,7 @@ fn after_forwarding(
     let observed = || context.observed.borrow_mut();
     for each in items {
         match each {
-            HandshakeItem::Request(what) => {
+            ReplicationHandshakeMessage::Request(what) => {
                 if what == "PSYNC FAILOVER" {
                     link.asked_failover.set(true);
                 }
@@ -351,7 +351,7 @@ fn after_forwarding(
                     observed().record_request(at, ends, number, what);
                 }
             }
-            HandshakeItem::Reply(text) => {
+            ReplicationHandshakeMessage::Reply(text) => {
                 if let Some(at) = at {
                     observed().record_reply(at, ends, number, text);
                 }

@@ -8,11 +8,13 @@ use rebound_net::HostId;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc::unbounded_channel;
 
-use crate::live::context::LiveContext;
+use crate::live::context::LiveRunState;
 use crate::live::net::listener::ProxyListener;
-use crate::live::net::relay::{RelayLane, RelayPath, collect, deliver, read, write_all};
+use crate::live::net::relay::{
+    EmulatedNetworkPath, EmulatedPathDirection, collect, deliver, read, write_all,
+};
 use crate::live::process::server::LiveProcess;
-use crate::recording::{LineEvent, ProxyDirection};
+use crate::recording::{ProxyDirection, RecordedEvent};
 
 /// The parameters of one proxied connection.
 pub(crate) struct ProxyRoute {
@@ -45,7 +47,7 @@ impl ProxyRoute {
 /// This matters because a node whose connection fails only after it was established counts the time
 /// since the last reply differently (`clusterLinkConnectHandler`).
 pub(crate) async fn serve(
-    context: &Rc<LiveContext>,
+    context: &Rc<LiveRunState>,
     (whose, server): (&str, &RefCell<LiveProcess>),
     mut listener: ProxyListener,
     mut link_from: impl FnMut(IpAddr) -> Option<ProxyRoute>,
@@ -67,7 +69,7 @@ pub(crate) async fn serve(
 
 /// Forwards both directions until one end closes.
 pub(crate) async fn forward_connection(
-    context: Rc<LiveContext>,
+    context: Rc<LiveRunState>,
     link: ProxyRoute,
     near: TcpStream,
 ) {
@@ -79,11 +81,11 @@ pub(crate) async fn forward_connection(
 /// Connects to the process behind the proxy and runs `forward_lane` for each direction, until one
 /// end closes or `reset` completes.
 pub(super) async fn relay_connection(
-    context: &LiveContext,
+    context: &LiveRunState,
     link: &ProxyRoute,
     near: TcpStream,
     reset: impl Future<Output = ()>,
-    forward_lane: impl AsyncFn(RelayLane<'_>, (Vec<u8>, &TcpStream), &TcpStream),
+    forward_lane: impl AsyncFn(EmulatedPathDirection<'_>, (Vec<u8>, &TcpStream), &TcpStream),
 ) {
     let route = context.route(link.ends);
     let record = |event| {
@@ -94,14 +96,14 @@ pub(super) async fn relay_connection(
     let number = link.number;
     let Some(first) = await_handshake(route, &near).await else {
         let dir = ProxyDirection::C2s;
-        record(LineEvent::PxClose { link: number, dir });
+        record(RecordedEvent::PxClose { link: number, dir });
         return;
     };
     let far = match TcpStream::connect((Ipv4Addr::LOCALHOST, link.port)).await {
         Ok(far) => far,
         Err(error) => {
             let err = error.to_string();
-            record(LineEvent::PxTargetError { link: number, err });
+            record(RecordedEvent::PxTargetError { link: number, err });
             // A reset is the closest that a proxy can come to refusing the connection.
             let _ = near.set_zero_linger();
             return;
@@ -121,14 +123,18 @@ pub(super) async fn relay_connection(
         biased;
         () = reset => {
             let why = "cut".to_owned();
-            record(LineEvent::PxCut { link: number, why });
+            record(RecordedEvent::PxCut { link: number, why });
             reset_both_ends(route, near, far).await;
         }
-        dir = ended => record(LineEvent::PxClose { link: number, dir }),
+        dir = ended => record(RecordedEvent::PxClose { link: number, dir }),
     }
 }
 
-async fn forward_lane(lane: RelayLane<'_>, from: (Vec<u8>, &TcpStream), to: &TcpStream) {
+async fn forward_lane(
+    lane: EmulatedPathDirection<'_>,
+    from: (Vec<u8>, &TcpStream),
+    to: &TcpStream,
+) {
     let (sender, receiver) = unbounded_channel();
     let collected = collect(lane, from, sender, async |_| ());
     let handed = deliver(lane, receiver, async |chunk, _| {
@@ -138,7 +144,7 @@ async fn forward_lane(lane: RelayLane<'_>, from: (Vec<u8>, &TcpStream), to: &Tcp
 }
 
 /// Resets both ends of a connection, each after its direction's latency. Data in flight is lost.
-async fn reset_both_ends(route: RelayPath<'_>, near: TcpStream, far: TcpStream) {
+async fn reset_both_ends(route: EmulatedNetworkPath<'_>, near: TcpStream, far: TcpStream) {
     let [forward, backward] = route.lanes();
     let far = async {
         forward.pass().await;
@@ -155,7 +161,7 @@ async fn reset_both_ends(route: RelayPath<'_>, near: TcpStream, far: TcpStream) 
 
 /// Waits for the emulated TCP handshake, although the real one with the proxy has succeeded.
 /// Returns the bytes received meanwhile, or `None` if the connecting side has given up.
-async fn await_handshake(route: RelayPath<'_>, near: &TcpStream) -> Option<Vec<u8>> {
+async fn await_handshake(route: EmulatedNetworkPath<'_>, near: &TcpStream) -> Option<Vec<u8>> {
     let mut open = std::pin::pin!(route.handshake());
     let mut received = Vec::new();
     let mut buffer = [0; 4096];

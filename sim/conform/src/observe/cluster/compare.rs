@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, POLL};
-use crate::agreement::{Difference, Observation, difference, observation};
-use crate::observe::containment::{StepDuration, event_differences};
+use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, POLL};
+use crate::agreement::{ComparedAspect, ModelDifference, difference, observation};
+use crate::observe::containment::{MilestoneDuration, event_differences};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
 };
@@ -28,9 +28,11 @@ const STALE_NODE_OUTAGE: Millis = 2_200.0;
 pub fn compare_histories(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
-) -> Vec<Observation> {
-    let model: Vec<KeyedRun<'_>> = model.iter().map(KeyedRun::of).collect();
-    let recorded: Vec<KeyedRun<'_>> = recorded.iter().map(KeyedRun::of).collect();
+) -> Vec<ComparedAspect> {
+    let model: Vec<IndexedClusterHistory<'_>> =
+        model.iter().map(IndexedClusterHistory::of).collect();
+    let recorded: Vec<IndexedClusterHistory<'_>> =
+        recorded.iter().map(IndexedClusterHistory::of).collect();
     vec![
         compare_events(&recorded, &model),
         compare_order(&recorded, &model),
@@ -50,10 +52,12 @@ pub fn compare_histories(
 pub fn compare_distributions(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
-) -> Vec<Observation> {
-    let model: Vec<KeyedRun<'_>> = model.iter().map(KeyedRun::of).collect();
-    let recorded: Vec<KeyedRun<'_>> = recorded.iter().map(KeyedRun::of).collect();
-    let describe = |mut observation: Observation| {
+) -> Vec<ComparedAspect> {
+    let model: Vec<IndexedClusterHistory<'_>> =
+        model.iter().map(IndexedClusterHistory::of).collect();
+    let recorded: Vec<IndexedClusterHistory<'_>> =
+        recorded.iter().map(IndexedClusterHistory::of).collect();
+    let describe = |mut observation: ComparedAspect| {
         observation.what = format!("{} recordings: {}", recorded.len(), observation.what);
         observation
     };
@@ -66,16 +70,16 @@ pub fn compare_distributions(
 }
 
 /// A history with its milestones indexed by description.
-struct KeyedRun<'a> {
+struct IndexedClusterHistory<'a> {
     history: &'a ClusterHistory,
     keyed: Vec<(String, &'a ClusterMilestone)>,
     at: BTreeMap<String, &'a ClusterMilestone>,
 }
 
-impl KeyedRun<'_> {
-    fn of(history: &ClusterHistory) -> KeyedRun<'_> {
+impl IndexedClusterHistory<'_> {
+    fn of(history: &ClusterHistory) -> IndexedClusterHistory<'_> {
         let keyed = history.keyed();
-        KeyedRun {
+        IndexedClusterHistory {
             history,
             at: keyed.iter().cloned().collect(),
             keyed,
@@ -88,11 +92,14 @@ impl KeyedRun<'_> {
 }
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
-fn compare_events(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+fn compare_events(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
     let differences = recorded.iter().flat_map(|run| {
         let slack = run.history.late + POLL + DELAYED_ACK;
         let is_due = |latest| latest + slack < run.history.end;
-        let in_model = model.iter().flat_map(KeyedRun::events);
+        let in_model = model.iter().flat_map(IndexedClusterHistory::events);
         event_differences(&run.events(), in_model, model.len(), is_due)
     });
     let compared = recorded.iter().map(|run| run.at.len()).sum();
@@ -100,9 +107,12 @@ fn compare_events(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observat
 }
 
 /// Compares the share of runs in which each event occurs.
-fn compare_frequencies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+fn compare_frequencies(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
     let keys: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
-    let count = |runs: &[KeyedRun<'_>], key: &String| {
+    let count = |runs: &[IndexedClusterHistory<'_>], key: &String| {
         let with = runs.iter().filter(|run| run.at.contains_key(key));
         with.count()
     };
@@ -130,14 +140,18 @@ fn order_tolerance(one: &ClusterMilestone, other: &ClusterMilestone, late: Milli
 }
 
 /// Reports pairs of events that were recorded in an order that no model run has.
-fn compare_order(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+fn compare_order(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
         for (index, (then, later)) in run.keyed.iter().enumerate() {
             for (first, earlier) in &run.keyed[..index] {
-                let between =
-                    |run: &KeyedRun<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
+                let between = |run: &IndexedClusterHistory<'_>| {
+                    Some(run.at.get(then)?.at - run.at.get(first)?.at)
+                };
                 compared += 1;
                 // `then` was recorded this long after `first`. Some model run must have that order.
                 let recorded = later.at - earlier.at;
@@ -157,8 +171,11 @@ fn compare_order(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observati
 }
 
 /// Checks that each node's sequence of failover steps occurs in some model run.
-fn compare_takeovers(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
-    let steps = |run: &KeyedRun<'_>, node: &str| {
+fn compare_takeovers(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
+    let steps = |run: &IndexedClusterHistory<'_>, node: &str| {
         let steps = run
             .keyed
             .iter()
@@ -177,7 +194,7 @@ fn compare_takeovers(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Obser
 }
 
 /// Returns the time from its cause for each milestone that has one.
-fn phases_of(run: &KeyedRun<'_>) -> Vec<StepDuration> {
+fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<MilestoneDuration> {
     let mut phases = Vec::new();
     for (index, (then, later)) in run.keyed.iter().enumerate() {
         let since = |cause: &dyn Fn(&ClusterMilestone) -> bool| {
@@ -187,20 +204,24 @@ fn phases_of(run: &KeyedRun<'_>) -> Vec<StepDuration> {
         };
         let here = |milestone: &ClusterMilestone| milestone.node == later.node;
         let (from, slack) = match &later.what {
-            MilestoneKind::Suspects(_) => (Some(0.0), POLL),
-            MilestoneKind::Fails(peer) => (
-                since(&|m| matches!(&m.what, MilestoneKind::Suspects(of) if of == peer)),
+            ClusterMilestoneKind::Suspects(_) => (Some(0.0), POLL),
+            ClusterMilestoneKind::Fails(peer) => (
+                since(&|m| matches!(&m.what, ClusterMilestoneKind::Suspects(of) if of == peer)),
                 POLL,
             ),
-            MilestoneKind::Plans { .. } => (
+            ClusterMilestoneKind::Plans { .. } => (
                 since(&|m| {
-                    here(m) && matches!(m.what, MilestoneKind::Fails(_) | MilestoneKind::Accepts)
+                    here(m)
+                        && matches!(
+                            m.what,
+                            ClusterMilestoneKind::Fails(_) | ClusterMilestoneKind::Accepts
+                        )
                 }),
                 DELAYED_ACK,
             ),
-            MilestoneKind::Asks(_) => {
+            ClusterMilestoneKind::Asks(_) => {
                 let planned = run.keyed[..index].iter().rev().find_map(|(_, m)| {
-                    if let MilestoneKind::Plans { delay, .. } = m.what
+                    if let ClusterMilestoneKind::Plans { delay, .. } = m.what
                         && here(m)
                     {
                         Some(m.at + delay)
@@ -210,40 +231,45 @@ fn phases_of(run: &KeyedRun<'_>) -> Vec<StepDuration> {
                 });
                 (planned, LOG_RESOLUTION)
             }
-            MilestoneKind::Wins(epoch) => (
-                since(&|m| here(m) && matches!(m.what, MilestoneKind::Asks(of) if of == *epoch)),
+            ClusterMilestoneKind::Wins(epoch) => (
+                since(&|m| {
+                    here(m) && matches!(m.what, ClusterMilestoneKind::Asks(of) if of == *epoch)
+                }),
                 2.0 * DELAYED_ACK,
             ),
-            MilestoneKind::Pauses(replica) => (
-                since(&|m| m.node == *replica && m.what == MilestoneKind::Accepts),
+            ClusterMilestoneKind::Pauses(replica) => (
+                since(&|m| m.node == *replica && m.what == ClusterMilestoneKind::Accepts),
                 DELAYED_ACK,
             ),
-            MilestoneKind::Demoted => (since(&|m| m.what == MilestoneKind::Promoted), DELAYED_ACK),
-            MilestoneKind::GoesOn | MilestoneKind::StartsOver => (
-                since(&|m| here(m) && m.what == MilestoneKind::Demoted),
+            ClusterMilestoneKind::Demoted => (
+                since(&|m| m.what == ClusterMilestoneKind::Promoted),
                 DELAYED_ACK,
             ),
-            MilestoneKind::Learns(owner) => (
-                since(&|m| m.node == *owner && m.what == MilestoneKind::Promoted),
+            ClusterMilestoneKind::GoesOn | ClusterMilestoneKind::StartsOver => (
+                since(&|m| here(m) && m.what == ClusterMilestoneKind::Demoted),
+                DELAYED_ACK,
+            ),
+            ClusterMilestoneKind::Learns(owner) => (
+                since(&|m| m.node == *owner && m.what == ClusterMilestoneKind::Promoted),
                 POLL + DELAYED_ACK,
             ),
-            MilestoneKind::Up => (
-                since(&|m| here(m) && m.what == MilestoneKind::Down),
+            ClusterMilestoneKind::Up => (
+                since(&|m| here(m) && m.what == ClusterMilestoneKind::Down),
                 LOG_RESOLUTION,
             ),
-            MilestoneKind::Down
-            | MilestoneKind::TakesBack(_)
-            | MilestoneKind::TimesOut
-            | MilestoneKind::Expires => (Some(0.0), POLL),
-            MilestoneKind::Moves
-            | MilestoneKind::Votes(..)
-            | MilestoneKind::Refuses(..)
-            | MilestoneKind::TakesEpoch(_)
-            | MilestoneKind::GivesUp(_)
-            | MilestoneKind::Accepts
-            | MilestoneKind::Promoted => (None, 0.0),
+            ClusterMilestoneKind::Down
+            | ClusterMilestoneKind::TakesBack(_)
+            | ClusterMilestoneKind::TimesOut
+            | ClusterMilestoneKind::Expires => (Some(0.0), POLL),
+            ClusterMilestoneKind::Moves
+            | ClusterMilestoneKind::Votes(..)
+            | ClusterMilestoneKind::Refuses(..)
+            | ClusterMilestoneKind::TakesEpoch(_)
+            | ClusterMilestoneKind::GivesUp(_)
+            | ClusterMilestoneKind::Accepts
+            | ClusterMilestoneKind::Promoted => (None, 0.0),
         };
-        phases.extend(from.map(|from| StepDuration {
+        phases.extend(from.map(|from| MilestoneDuration {
             what: then.clone(),
             at: later.at,
             took: later.at - from,
@@ -253,7 +279,10 @@ fn phases_of(run: &KeyedRun<'_>) -> Vec<StepDuration> {
     phases
 }
 
-fn compare_phases(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+fn compare_phases(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
     let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
     for phase in model.iter().flat_map(phases_of) {
         modelled.entry(phase.what).or_default().push(phase.took);
@@ -273,10 +302,10 @@ fn compare_phases(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observat
 }
 
 /// Returns the election delays that replicas chose, by replica rank and failed primary rank.
-fn delays_of(runs: &[KeyedRun<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
+fn delays_of(runs: &[IndexedClusterHistory<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
     let mut delays: BTreeMap<(u64, u64), Vec<Millis>> = BTreeMap::new();
     for milestone in runs.iter().flat_map(|run| &run.history.milestones) {
-        if let MilestoneKind::Plans {
+        if let ClusterMilestoneKind::Plans {
             delay,
             rank,
             primaries,
@@ -288,7 +317,10 @@ fn delays_of(runs: &[KeyedRun<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
     delays
 }
 
-fn compare_delays(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+fn compare_delays(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
     let modelled = delays_of(model);
     let mut differences = Vec::new();
     let mut compared = 0;
@@ -321,19 +353,22 @@ fn compare_delays(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observat
 /// Checks that the value of `of` for a recorded run is also its value for some model run.
 fn compare_value(
     what: &str,
-    run: &KeyedRun<'_>,
-    model: &[KeyedRun<'_>],
-    of: impl Fn(&KeyedRun<'_>) -> String,
-) -> Option<Difference> {
+    run: &IndexedClusterHistory<'_>,
+    model: &[IndexedClusterHistory<'_>],
+    of: impl Fn(&IndexedClusterHistory<'_>) -> String,
+) -> Option<ModelDifference> {
     let in_model: BTreeSet<String> = model.iter().map(&of).collect();
     let real = of(run);
     let all = Vec::from_iter(in_model.iter().take(3).map(String::as_str)).join(" | ");
     (!in_model.contains(&real)).then(|| difference(run.history.end, format!("{what}{real}"), all))
 }
 
-fn compare_owners(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
-    let owners = |run: &KeyedRun<'_>| Vec::from_iter(run.history.owners()).join(", ");
-    let winners = |run: &KeyedRun<'_>| run.history.winners();
+fn compare_owners(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
+    let owners = |run: &IndexedClusterHistory<'_>| Vec::from_iter(run.history.owners()).join(", ");
+    let winners = |run: &IndexedClusterHistory<'_>| run.history.winners();
     let runs = || recorded.iter();
     let owners = runs().filter_map(|run| compare_value("", run, model, owners));
     let winners = runs().filter_map(|run| compare_value("by epoch: ", run, model, winners));
@@ -341,8 +376,11 @@ fn compare_owners(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observat
     observation("final slot owners", 2 * recorded.len(), differences)
 }
 
-fn compare_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
-    let replies = |run: &KeyedRun<'_>| {
+fn compare_replies(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
+    let replies = |run: &IndexedClusterHistory<'_>| {
         let replies = run.history.replies.iter();
         Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
     };
@@ -351,7 +389,10 @@ fn compare_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observa
     observation("replies to CLUSTER FAILOVER", recorded.len(), differences)
 }
 
-fn compare_client_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+fn compare_client_replies(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
     let in_model = model.iter().flat_map(|run| &run.history.words);
     let in_model: BTreeSet<&(String, String)> = in_model.collect();
     let real = recorded.iter().flat_map(|run| &run.history.words);
@@ -364,8 +405,12 @@ fn compare_client_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> 
     observation("answers to clients", real.len(), differences)
 }
 
-fn compare_redirects(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
-    let most = |runs: &[KeyedRun<'_>]| runs.iter().map(|run| run.history.redirects).max();
+fn compare_redirects(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
+    let most =
+        |runs: &[IndexedClusterHistory<'_>]| runs.iter().map(|run| run.history.redirects).max();
     let (real, in_model) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
     let describe = |most: u32| format!("{most} at most");
     let differences =
@@ -373,7 +418,10 @@ fn compare_redirects(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Obser
     observation("redirects in a row", recorded.len(), differences)
 }
 
-fn compare_outages(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+fn compare_outages(
+    recorded: &[IndexedClusterHistory<'_>],
+    model: &[IndexedClusterHistory<'_>],
+) -> ComparedAspect {
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
@@ -388,7 +436,7 @@ fn compare_outages(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observa
             compared += 1;
             let slack = CLIENT_SLACK + 2.0 * run.history.late;
             let mut milestones = run.history.milestones.iter();
-            let was_down = milestones.any(|m| m.what == MilestoneKind::Down);
+            let was_down = milestones.any(|m| m.what == ClusterMilestoneKind::Down);
             let longer = if was_down { STALE_NODE_OUTAGE } else { 0.0 };
             if *took < least - slack || *took > most + slack + longer {
                 let real = format!("no write to {shard}'s slots for {took:.0} ms");

@@ -44,12 +44,12 @@ pub struct ClusterMilestone {
     /// The node's name.
     pub node: String,
     /// The event.
-    pub what: MilestoneKind,
+    pub what: ClusterMilestoneKind,
 }
 
 /// The kinds of event at a cluster node. A `String` field names another node.
 #[derive(Clone, Debug, PartialEq)]
-pub enum MilestoneKind {
+pub enum ClusterMilestoneKind {
     /// The node marks a peer `PFAIL`, or `FAIL` if that comes first.
     Suspects(String),
     /// The node marks a peer `FAIL`.
@@ -110,38 +110,42 @@ impl ClusterMilestone {
         let node = &self.node;
         let nth = |epoch: &u64| epochs.iter().position(|e| e == epoch).unwrap_or(0) + 1;
         match &self.what {
-            MilestoneKind::Suspects(peer) => format!("{node} marks {peer} PFAIL"),
-            MilestoneKind::Fails(peer) => format!("{node} marks {peer} FAIL"),
-            MilestoneKind::TakesBack(peer) => format!("{node} marks {peer} healthy again"),
-            MilestoneKind::Down => format!("{node} considers the cluster down"),
-            MilestoneKind::Up => format!("{node} considers the cluster healthy"),
-            MilestoneKind::Plans {
+            ClusterMilestoneKind::Suspects(peer) => format!("{node} marks {peer} PFAIL"),
+            ClusterMilestoneKind::Fails(peer) => format!("{node} marks {peer} FAIL"),
+            ClusterMilestoneKind::TakesBack(peer) => format!("{node} marks {peer} healthy again"),
+            ClusterMilestoneKind::Down => format!("{node} considers the cluster down"),
+            ClusterMilestoneKind::Up => format!("{node} considers the cluster healthy"),
+            ClusterMilestoneKind::Plans {
                 rank, primaries, ..
             } => format!("{node} plans an election (rank {rank}, primary rank {primaries})"),
-            MilestoneKind::Moves => format!("{node} moves its election"),
-            MilestoneKind::Asks(epoch) => {
+            ClusterMilestoneKind::Moves => format!("{node} moves its election"),
+            ClusterMilestoneKind::Asks(epoch) => {
                 format!("{node} asks for votes in election {}", nth(epoch))
             }
-            MilestoneKind::Votes(to, epoch) => {
+            ClusterMilestoneKind::Votes(to, epoch) => {
                 format!("{node} votes for {to} in election {}", nth(epoch))
             }
-            MilestoneKind::Refuses(to, why) => {
+            ClusterMilestoneKind::Refuses(to, why) => {
                 format!("{node} refuses {to} its vote: {}", why.describe())
             }
-            MilestoneKind::Wins(epoch) => format!("{node} wins election {}", nth(epoch)),
-            MilestoneKind::TakesEpoch(_) => format!("{node} takes an epoch without a vote"),
-            MilestoneKind::GivesUp(why) => {
+            ClusterMilestoneKind::Wins(epoch) => format!("{node} wins election {}", nth(epoch)),
+            ClusterMilestoneKind::TakesEpoch(_) => format!("{node} takes an epoch without a vote"),
+            ClusterMilestoneKind::GivesUp(why) => {
                 format!("{node} gives up an election: {}", why.describe())
             }
-            MilestoneKind::Expires => format!("{node} has no time left to be elected"),
-            MilestoneKind::Accepts => format!("{node} is told to take over"),
-            MilestoneKind::Pauses(replica) => format!("{node} pauses writes for {replica}"),
-            MilestoneKind::TimesOut => format!("{node} gives up a manual failover"),
-            MilestoneKind::Promoted => format!("{node} becomes a primary"),
-            MilestoneKind::Demoted => format!("{node} becomes a replica"),
-            MilestoneKind::GoesOn => format!("{node} resyncs partially with its new primary"),
-            MilestoneKind::StartsOver => format!("{node} resyncs fully with its new primary"),
-            MilestoneKind::Learns(owner) => format!("{node} learns that {owner} has slots"),
+            ClusterMilestoneKind::Expires => format!("{node} has no time left to be elected"),
+            ClusterMilestoneKind::Accepts => format!("{node} is told to take over"),
+            ClusterMilestoneKind::Pauses(replica) => format!("{node} pauses writes for {replica}"),
+            ClusterMilestoneKind::TimesOut => format!("{node} gives up a manual failover"),
+            ClusterMilestoneKind::Promoted => format!("{node} becomes a primary"),
+            ClusterMilestoneKind::Demoted => format!("{node} becomes a replica"),
+            ClusterMilestoneKind::GoesOn => {
+                format!("{node} resyncs partially with its new primary")
+            }
+            ClusterMilestoneKind::StartsOver => {
+                format!("{node} resyncs fully with its new primary")
+            }
+            ClusterMilestoneKind::Learns(owner) => format!("{node} learns that {owner} has slots"),
         }
     }
 
@@ -149,7 +153,9 @@ impl ClusterMilestone {
     pub(super) fn is_logged(&self) -> bool {
         !matches!(
             self.what,
-            MilestoneKind::Suspects(_) | MilestoneKind::TakesBack(_) | MilestoneKind::Learns(_)
+            ClusterMilestoneKind::Suspects(_)
+                | ClusterMilestoneKind::TakesBack(_)
+                | ClusterMilestoneKind::Learns(_)
         )
     }
 
@@ -157,15 +163,15 @@ impl ClusterMilestone {
     pub(super) fn is_takeover_step(&self) -> bool {
         matches!(
             self.what,
-            MilestoneKind::Plans { .. }
-                | MilestoneKind::Asks(_)
-                | MilestoneKind::Wins(_)
-                | MilestoneKind::GivesUp(_)
-                | MilestoneKind::Expires
-                | MilestoneKind::Accepts
-                | MilestoneKind::TimesOut
-                | MilestoneKind::Promoted
-                | MilestoneKind::Demoted
+            ClusterMilestoneKind::Plans { .. }
+                | ClusterMilestoneKind::Asks(_)
+                | ClusterMilestoneKind::Wins(_)
+                | ClusterMilestoneKind::GivesUp(_)
+                | ClusterMilestoneKind::Expires
+                | ClusterMilestoneKind::Accepts
+                | ClusterMilestoneKind::TimesOut
+                | ClusterMilestoneKind::Promoted
+                | ClusterMilestoneKind::Demoted
         )
     }
 }
@@ -180,7 +186,7 @@ impl ClusterHistory {
         let mut suspected = BTreeSet::new();
         let mut trusted: BTreeMap<(String, String), Millis> = BTreeMap::new();
         let mut moved: BTreeMap<String, Millis> = BTreeMap::new();
-        let mut last: BTreeMap<String, MilestoneKind> = BTreeMap::new();
+        let mut last: BTreeMap<String, ClusterMilestoneKind> = BTreeMap::new();
         let mut owners = BTreeMap::new();
         let nodes = &self.nodes;
         let at_first = nodes.iter().filter(|(_, primary)| primary.is_some());
@@ -188,13 +194,13 @@ impl ClusterHistory {
         self.milestones.retain(|milestone| {
             let by = milestone.node.clone();
             match &milestone.what {
-                MilestoneKind::Suspects(peer) => {
+                ClusterMilestoneKind::Suspects(peer) => {
                     let pair = (by, peer.clone());
                     // A poll's reply may be older than a log line that was already read.
                     let since = trusted.get(&pair).map(|trusted| milestone.at - trusted);
                     since.is_none_or(|since| since > POLL) && suspected.insert(pair)
                 }
-                MilestoneKind::TakesBack(peer) => {
+                ClusterMilestoneKind::TakesBack(peer) => {
                     let pair = (by, peer.clone());
                     let was = suspected.remove(&pair);
                     if was {
@@ -202,48 +208,52 @@ impl ClusterHistory {
                     }
                     was
                 }
-                MilestoneKind::Learns(owner) => {
+                ClusterMilestoneKind::Learns(owner) => {
                     let shard = shard(nodes, owner).to_owned();
                     let before = owners.insert((by, shard.clone()), owner.clone());
                     before.unwrap_or(shard) != *owner
                 }
                 // The server logs this again after each other reason why it cannot fail over.
-                MilestoneKind::Expires => {
+                ClusterMilestoneKind::Expires => {
                     let before = last.insert(by, milestone.what.clone());
-                    before != Some(MilestoneKind::Expires)
+                    before != Some(ClusterMilestoneKind::Expires)
                 }
                 // 8.0 also logs this for an election that was won, and does nothing (until PR
                 // 1711).
-                MilestoneKind::GivesUp(ElectionReset::EpochTaken) => {
-                    !matches!(last.get(&by), Some(MilestoneKind::Wins(_)))
+                ClusterMilestoneKind::GivesUp(ElectionReset::EpochTaken) => {
+                    !matches!(last.get(&by), Some(ClusterMilestoneKind::Wins(_)))
                 }
-                MilestoneKind::Asks(_) | MilestoneKind::Wins(_) | MilestoneKind::Plans { .. } => {
+                ClusterMilestoneKind::Asks(_)
+                | ClusterMilestoneKind::Wins(_)
+                | ClusterMilestoneKind::Plans { .. } => {
                     last.insert(by, milestone.what.clone());
                     true
                 }
                 // Two simultaneous reasons yield two log lines for one rescheduling.
-                MilestoneKind::Moves => {
+                ClusterMilestoneKind::Moves => {
                     let before = moved.insert(by, milestone.at);
                     before.is_none_or(|before| milestone.at - before > SAME_ITERATION)
                 }
-                MilestoneKind::Fails(_)
-                | MilestoneKind::Down
-                | MilestoneKind::Up
-                | MilestoneKind::Votes(..)
-                | MilestoneKind::Refuses(..)
-                | MilestoneKind::TakesEpoch(_)
-                | MilestoneKind::GivesUp(ElectionReset::ManualFailover | ElectionReset::Refused)
-                | MilestoneKind::Accepts
-                | MilestoneKind::Pauses(_)
-                | MilestoneKind::TimesOut
-                | MilestoneKind::GoesOn
-                | MilestoneKind::StartsOver => true,
-                MilestoneKind::Promoted => {
+                ClusterMilestoneKind::Fails(_)
+                | ClusterMilestoneKind::Down
+                | ClusterMilestoneKind::Up
+                | ClusterMilestoneKind::Votes(..)
+                | ClusterMilestoneKind::Refuses(..)
+                | ClusterMilestoneKind::TakesEpoch(_)
+                | ClusterMilestoneKind::GivesUp(
+                    ElectionReset::ManualFailover | ElectionReset::Refused,
+                )
+                | ClusterMilestoneKind::Accepts
+                | ClusterMilestoneKind::Pauses(_)
+                | ClusterMilestoneKind::TimesOut
+                | ClusterMilestoneKind::GoesOn
+                | ClusterMilestoneKind::StartsOver => true,
+                ClusterMilestoneKind::Promoted => {
                     replicas.remove(&by);
                     true
                 }
                 // A restarted replica logs this too, twice.
-                MilestoneKind::Demoted => replicas.insert(by),
+                ClusterMilestoneKind::Demoted => replicas.insert(by),
             }
         });
     }
@@ -252,7 +262,9 @@ impl ClusterHistory {
     /// being replaced. Linux may delay the request until that primary knows the result, and no
     /// majority needs its vote.
     fn is_timing_dependent(&self, milestone: &ClusterMilestone) -> bool {
-        let (MilestoneKind::Votes(to, _) | MilestoneKind::Refuses(to, _)) = &milestone.what else {
+        let (ClusterMilestoneKind::Votes(to, _) | ClusterMilestoneKind::Refuses(to, _)) =
+            &milestone.what
+        else {
             return false;
         };
         shard(&self.nodes, to) == shard(&self.nodes, &milestone.node)
@@ -279,7 +291,7 @@ impl ClusterHistory {
     /// Returns the epochs in which votes were requested.
     fn epochs(&self) -> BTreeSet<u64> {
         let asked = self.milestones.iter().filter_map(|milestone| {
-            if let MilestoneKind::Asks(epoch) = milestone.what {
+            if let ClusterMilestoneKind::Asks(epoch) = milestone.what {
                 Some(epoch)
             } else {
                 None
@@ -292,7 +304,7 @@ impl ClusterHistory {
     pub(super) fn owners(&self) -> BTreeSet<String> {
         let mut owners: BTreeMap<(&str, &str), &str> = BTreeMap::new();
         for milestone in &self.milestones {
-            if let MilestoneKind::Learns(owner) = &milestone.what {
+            if let ClusterMilestoneKind::Learns(owner) = &milestone.what {
                 owners.insert((&milestone.node, shard(&self.nodes, owner)), owner);
             }
         }
@@ -306,7 +318,9 @@ impl ClusterHistory {
     pub(super) fn winners(&self) -> String {
         let mut epochs: BTreeMap<&str, u64> = BTreeMap::new();
         for milestone in &self.milestones {
-            if let MilestoneKind::Wins(epoch) | MilestoneKind::TakesEpoch(epoch) = milestone.what {
+            if let ClusterMilestoneKind::Wins(epoch) | ClusterMilestoneKind::TakesEpoch(epoch) =
+                milestone.what
+            {
                 epochs.insert(&milestone.node, epoch);
             }
         }

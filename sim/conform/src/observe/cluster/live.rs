@@ -5,10 +5,10 @@ use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::valkey::NodeId;
 
 use super::compare::compare_histories;
-use super::history::{ClusterHistory, MilestoneKind};
+use super::history::{ClusterHistory, ClusterMilestoneKind};
 use super::trace::ClusterTrace;
-use crate::agreement::Observation;
-use crate::recording::{LineEvent, RecordedLine, paired_time};
+use crate::agreement::ComparedAspect;
+use crate::recording::{RecordedEvent, RecordingFileLine, paired_time};
 
 /// The observations that apply to a single live run. Step durations and the order of events across
 /// nodes also depend on the machine's scheduler. Replies to clients are compared by the envelope,
@@ -16,7 +16,10 @@ use crate::recording::{LineEvent, RecordedLine, paired_time};
 const LIVE_ROWS: [&str; 3] = ["node events", "delays of elections", "final slot owners"];
 
 /// Compares a live run with the model's runs.
-pub(crate) fn compare_live(driven: &ClusterHistory, model: &[ClusterHistory]) -> Vec<Observation> {
+pub(crate) fn compare_live(
+    driven: &ClusterHistory,
+    model: &[ClusterHistory],
+) -> Vec<ComparedAspect> {
     let mut observed = compare_histories(std::slice::from_ref(driven), model);
     observed.retain(|observation| LIVE_ROWS.contains(&observation.what.as_str()));
     observed
@@ -37,7 +40,7 @@ fn drop_delayed_resyncs(plan: &Plan, history: &mut ClusterHistory) {
     let mut nodes = plan.nodes.iter();
     if nodes.any(|node| node.config.repl_diskless_sync_delay > Duration::ZERO) {
         let milestones = &mut history.milestones;
-        milestones.retain(|milestone| milestone.what != MilestoneKind::StartsOver);
+        milestones.retain(|milestone| milestone.what != ClusterMilestoneKind::StartsOver);
     }
 }
 
@@ -56,9 +59,8 @@ pub(crate) fn model_history(
 }
 
 /// Returns the history in the recording of a live run of `plan`.
-pub fn live_history(plan: &Plan, recording: &[RecordedLine]) -> ClusterHistory {
-    let is_done =
-        |line: &&RecordedLine| matches!(&line.event, LineEvent::Mark { what } if what != "healed");
+pub fn live_history(plan: &Plan, recording: &[RecordingFileLine]) -> ClusterHistory {
+    let is_done = |line: &&RecordingFileLine| matches!(&line.event, RecordedEvent::Mark { what } if what != "healed");
     let first = recording.iter().find(is_done);
     let begins = first.map_or_else(|| paired_time(recording), |line| line.t);
     // A live recording names the nodes by letters, in the plan's order.

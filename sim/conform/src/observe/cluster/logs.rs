@@ -4,60 +4,72 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
 
-use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, ShardWrites};
+use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWrites};
 use crate::observe::statistics::Millis;
-use crate::recording::{ClusterNodesEntry, FailedAttempt, LineEvent, RecordedHop, RecordedLine};
+use crate::recording::{
+    ClusterNodesEntry, FailedAttempt, RecordedEvent, RecordedRedirect, RecordingFileLine,
+};
 
 /// Prefixes of log lines, each with its parser. The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.2.
 const LOG_PARSERS: [(&str, LogParser); 28] = [
-    ("NODE ", |log| log.peer(0).map(MilestoneKind::Suspects)),
+    ("NODE ", |log| {
+        log.peer(0).map(ClusterMilestoneKind::Suspects)
+    }),
     ("FAIL message received from ", |log| {
-        log.peer(1).map(MilestoneKind::Fails)
+        log.peer(1).map(ClusterMilestoneKind::Fails)
     }),
-    ("Marking node ", |log| log.peer(0).map(MilestoneKind::Fails)),
+    ("Marking node ", |log| {
+        log.peer(0).map(ClusterMilestoneKind::Fails)
+    }),
     ("Clear FAIL state for node ", |log| {
-        log.peer(0).map(MilestoneKind::TakesBack)
+        log.peer(0).map(ClusterMilestoneKind::TakesBack)
     }),
-    ("Cluster state changed: ok", |_| Some(MilestoneKind::Up)),
-    ("Cluster state changed: fail", |_| Some(MilestoneKind::Down)),
+    ("Cluster state changed: ok", |_| {
+        Some(ClusterMilestoneKind::Up)
+    }),
+    ("Cluster state changed: fail", |_| {
+        Some(ClusterMilestoneKind::Down)
+    }),
     ("Start of election delayed for ", |log| {
-        Some(MilestoneKind::Plans {
+        Some(ClusterMilestoneKind::Plans {
             delay: log.number("delayed for ")? as Millis,
             rank: log.number("(rank #")?,
             primaries: log.number("primary rank #").unwrap_or(0),
         })
     }),
-    ("Replica rank updated to ", |_| Some(MilestoneKind::Moves)),
+    ("Replica rank updated to ", |_| {
+        Some(ClusterMilestoneKind::Moves)
+    }),
     ("Failed primary rank updated to ", |_| {
-        Some(MilestoneKind::Moves)
+        Some(ClusterMilestoneKind::Moves)
     }),
     ("Myself become the best ranked replica", |_| {
-        Some(MilestoneKind::Moves)
+        Some(ClusterMilestoneKind::Moves)
     }),
     ("Starting a failover election for epoch ", |log| {
-        log.number("for epoch ").map(MilestoneKind::Asks)
+        log.number("for epoch ").map(ClusterMilestoneKind::Asks)
     }),
     ("Failover auth granted to ", |log| {
-        Some(MilestoneKind::Votes(
+        Some(ClusterMilestoneKind::Votes(
             log.peer(0)?,
             log.number("for epoch ")?,
         ))
     }),
     ("Failover auth denied to ", |log| {
-        Some(MilestoneKind::Refuses(log.peer(0)?, log.refusal()?))
+        Some(ClusterMilestoneKind::Refuses(log.peer(0)?, log.refusal()?))
     }),
     ("configEpoch set to ", |log| {
-        log.number("set to ").map(MilestoneKind::Wins)
+        log.number("set to ").map(ClusterMilestoneKind::Wins)
     }),
     ("New configEpoch set to ", |log| {
-        log.number("set to ").map(MilestoneKind::TakesEpoch)
+        log.number("set to ").map(ClusterMilestoneKind::TakesEpoch)
     }),
     ("configEpoch collision with node ", |log| {
-        log.number("set to ").map(MilestoneKind::TakesEpoch)
+        log.number("set to ").map(ClusterMilestoneKind::TakesEpoch)
     }),
     ("Failover election in progress for epoch ", |log| {
-        Some(MilestoneKind::GivesUp(
+        Some(ClusterMilestoneKind::GivesUp(
             if log.text.contains("manual failover") {
                 ElectionReset::ManualFailover
             } else if log.text.contains("a claim from node") {
@@ -69,40 +81,42 @@ const LOG_PARSERS: [(&str, LogParser); 28] = [
     }),
     (
         "Currently unable to failover: Failover attempt expired",
-        |_| Some(MilestoneKind::Expires),
+        |_| Some(ClusterMilestoneKind::Expires),
     ),
     ("Manual failover user request accepted", |_| {
-        Some(MilestoneKind::Accepts)
+        Some(ClusterMilestoneKind::Accepts)
     }),
     ("Forced failover user request accepted", |_| {
-        Some(MilestoneKind::Accepts)
+        Some(ClusterMilestoneKind::Accepts)
     }),
     ("Forced failover primary request accepted", |_| {
-        Some(MilestoneKind::Accepts)
+        Some(ClusterMilestoneKind::Accepts)
     }),
-    ("Taking over the primary", |_| Some(MilestoneKind::Accepts)),
+    ("Taking over the primary", |_| {
+        Some(ClusterMilestoneKind::Accepts)
+    }),
     ("Manual failover requested by replica ", |log| {
-        log.peer(0).map(MilestoneKind::Pauses)
+        log.peer(0).map(ClusterMilestoneKind::Pauses)
     }),
     ("Manual failover timed out", |_| {
-        Some(MilestoneKind::TimesOut)
+        Some(ClusterMilestoneKind::TimesOut)
     }),
     ("Setting secondary replication ID to ", |_| {
-        Some(MilestoneKind::Promoted)
+        Some(ClusterMilestoneKind::Promoted)
     }),
     ("Before turning into a replica", |_| {
-        Some(MilestoneKind::Demoted)
+        Some(ClusterMilestoneKind::Demoted)
     }),
     ("Successful partial resynchronization with primary", |_| {
-        Some(MilestoneKind::GoesOn)
+        Some(ClusterMilestoneKind::GoesOn)
     }),
     ("Full resync from primary", |_| {
-        Some(MilestoneKind::StartsOver)
+        Some(ClusterMilestoneKind::StartsOver)
     }),
 ];
 
 /// Parses a log line. Returns `None` if a node ID, number or reason in it is unknown.
-type LogParser = fn(&ClusterLogLine<'_>) -> Option<MilestoneKind>;
+type LogParser = fn(&ClusterLogLine<'_>) -> Option<ClusterMilestoneKind>;
 
 /// Phrases with which the log explains a denied vote.
 const REFUSALS: [(&str, VoteRefusal); 8] = [
@@ -161,7 +175,7 @@ impl ClusterHistory {
     /// Also returns the log lines that have a known prefix but could not be parsed.
     pub fn recorded(
         name: String,
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         since: Millis,
         name_of: impl Fn(&str) -> String,
     ) -> (ClusterHistory, Vec<(Millis, String)>) {
@@ -187,7 +201,7 @@ impl ClusterHistory {
             };
             #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
             match &line.event {
-                LineEvent::Log { line: text } if at > -CLOCK_SKEW => {
+                RecordedEvent::Log { line: text } if at > -CLOCK_SKEW => {
                     // Logs before 8.0 say "master".
                     let text = &text.replace("master", "primary");
                     let Some((_, parse)) = LOG_PARSERS
@@ -201,25 +215,25 @@ impl ClusterHistory {
                         None => unparsed.push((line.t, format!("{}: {text}", line.who))),
                     }
                 }
-                LineEvent::Nodes { d } => {
+                RecordedEvent::Nodes { d } => {
                     for (peer, ClusterNodesEntry(flags, _, _, _, own_slots)) in d {
                         let peer = name_of(peer);
                         if at > 0.0 {
                             happens(if flags.contains("fail") {
-                                MilestoneKind::Suspects(peer.clone())
+                                ClusterMilestoneKind::Suspects(peer.clone())
                             } else {
-                                MilestoneKind::TakesBack(peer.clone())
+                                ClusterMilestoneKind::TakesBack(peer.clone())
                             });
                         }
                         let pair = (node.clone(), peer.clone());
                         if own_slots.is_empty() {
                             had.remove(&pair);
                         } else if had.insert(pair) && at > 0.0 {
-                            happens(MilestoneKind::Learns(peer));
+                            happens(ClusterMilestoneKind::Learns(peer));
                         }
                     }
                 }
-                LineEvent::Op {
+                RecordedEvent::Op {
                     cmd, t0, last, lat, ..
                 } if *t0 > since => {
                     history.add_replies(&line.event, &name_of);
@@ -228,14 +242,14 @@ impl ClusterHistory {
                         served.add(HashSlot::of(key.as_bytes()).0, t0 + lat - since);
                     }
                 }
-                LineEvent::Tx { cmd, .. } if line.who == "admin" => {
+                RecordedEvent::Tx { cmd, .. } if line.who == "admin" => {
                     asked = cmd.starts_with("CLUSTER FAILOVER") && at >= 0.0;
                 }
-                LineEvent::Rx { node, reply } if line.who == "admin" && asked => {
+                RecordedEvent::Rx { node, reply } if line.who == "admin" && asked => {
                     let reply = reply.as_str().unwrap_or_default().to_owned();
                     history.replies.push((name_of(node), reply));
                 }
-                LineEvent::End { loop_maxlag_ms } => {
+                RecordedEvent::End { loop_maxlag_ms } => {
                     history.late = *loop_maxlag_ms;
                     history.end = at;
                 }
@@ -250,13 +264,13 @@ impl ClusterHistory {
     /// Fills in the topology. Returns the node names by cluster node ID, and the slot ranges.
     fn read_topology<'a>(
         &mut self,
-        recording: &'a [RecordedLine],
+        recording: &'a [RecordingFileLine],
         name_of: &impl Fn(&str) -> String,
     ) -> (BTreeMap<&'a str, String>, Vec<SlotRange>) {
         let mut ids = BTreeMap::new();
         let mut slots = Vec::new();
         for line in recording {
-            if let LineEvent::Node {
+            if let RecordedEvent::Node {
                 node,
                 id,
                 primary,
@@ -274,8 +288,8 @@ impl ClusterHistory {
     }
 
     /// Adds every reply that a client's command received on its route.
-    fn add_replies(&mut self, command: &LineEvent, name_of: &impl Fn(&str) -> String) {
-        let LineEvent::Op {
+    fn add_replies(&mut self, command: &RecordedEvent, name_of: &impl Fn(&str) -> String) {
+        let RecordedEvent::Op {
             kind,
             cmd,
             node,
@@ -289,7 +303,9 @@ impl ClusterHistory {
             return;
         };
         let verb = verb(kind, cmd);
-        let redirects = hops.iter().map(|RecordedHop(by, _, text)| (by, &**text));
+        let redirects = hops
+            .iter()
+            .map(|RecordedRedirect(by, _, text)| (by, &**text));
         let failures = errs.iter().map(|FailedAttempt(by, _, text)| (by, &**text));
         let errors = failures.filter(|(_, text)| text.starts_with('-'));
         let last = last.as_str().map(|text| (node, text));
@@ -319,8 +335,8 @@ fn describe_reply(verb: &str, text: &str) -> String {
 }
 
 /// Returns the longest chain of redirects without a failed attempt in between.
-fn longest_chain(hops: &[RecordedHop], errs: &[FailedAttempt]) -> u32 {
-    let hops = hops.iter().map(|RecordedHop(_, at, _)| (*at, true));
+fn longest_chain(hops: &[RecordedRedirect], errs: &[FailedAttempt]) -> u32 {
+    let hops = hops.iter().map(|RecordedRedirect(_, at, _)| (*at, true));
     let mut steps: Vec<(f64, bool)> = hops
         .chain(errs.iter().map(|FailedAttempt(_, at, _)| (*at, false)))
         .collect();

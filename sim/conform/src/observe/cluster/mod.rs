@@ -21,14 +21,16 @@ mod trace;
 
 pub use super::statistics::Millis;
 pub use compare::{compare_distributions, compare_histories};
-pub use history::{ClusterHistory, ClusterMilestone, MilestoneKind};
+pub use history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind};
 pub use live::live_history;
 pub(crate) use live::{compare_live, model_history};
 pub use manual::compare::{FactSets, SampleCoverage, compare_manual_failovers, fact_sets, facts};
 pub use manual::model::model_runs;
 pub(crate) use manual::recorded::is_cluster;
 pub use manual::recorded::read_manual_failover;
-pub use manual::run::{ManualFailoverMark, ManualFailoverRun, RoutedCommand, RoutedReply};
+pub use manual::run::{
+    CommandWithReplies, ManualFailoverMilestone, ManualFailoverRun, RedirectChainReply,
+};
 pub use manual::{SEEDS, bus_paths, compare_manual_recording};
 pub(crate) use recorded::compare_any_recording;
 pub use recorded::{compare_recordings, histories};

@@ -5,17 +5,17 @@ use std::sync::Arc;
 
 use rebound_engine::Time;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::{Runner, scenario};
+use rebound_sim::{ScenarioRunner, scenario};
 
 use super::compare::{compare_distributions, compare_histories};
 use super::history::ClusterHistory;
 use super::script::ClusterScript;
 use super::trace::ClusterTrace;
-use crate::agreement::{Observation, not_compared};
+use crate::agreement::{ComparedAspect, not_compared};
 use crate::observe::containment::compare_with_more_runs;
 use crate::observe::live_plan::use_loopback_tcp;
 use crate::recording::error::RecordingError;
-use crate::recording::{RecordedLine, run_name};
+use crate::recording::{RecordingFileLine, run_name};
 
 /// Limit on the model runs that one recording is compared with.
 const MAX_RUNS: u64 = 160;
@@ -28,9 +28,9 @@ const POOLED_RUNS: u64 = 60;
 /// # Errors
 /// Fails if its script cannot be converted to a scenario.
 pub(crate) fn compare_any_recording(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
-) -> Result<Vec<Observation>, RecordingError> {
+) -> Result<Vec<ComparedAspect>, RecordingError> {
     let script = ClusterScript::of(recording)?;
     if !script.is_complete {
         return Ok(skipped_lines(&script, Vec::new()));
@@ -50,9 +50,9 @@ pub(crate) fn compare_any_recording(
 /// # Errors
 /// Fails if a script cannot be converted to a scenario.
 pub fn compare_recordings(
-    recordings: &[Vec<RecordedLine>],
+    recordings: &[Vec<RecordingFileLine>],
     behaviour: &'static Behaviour,
-) -> Result<Vec<Observation>, RecordingError> {
+) -> Result<Vec<ComparedAspect>, RecordingError> {
     let (mut recorded, mut model) = (Vec::new(), Vec::new());
     for (index, recording) in (0..).zip(recordings) {
         let script = ClusterScript::of(recording)?;
@@ -82,7 +82,7 @@ fn model_histories(
         let plan = Arc::new(plan);
         let since = Time((script.start(run) * 1e6) as u64);
         let mut trace = ClusterTrace::default();
-        Runner::new(plan.clone(), behaviour).run(run, &mut trace);
+        ScenarioRunner::new(plan.clone(), behaviour).run(run, &mut trace);
         let name = format!("the model's run {run}");
         let history = ClusterHistory::from_trace(name, &plan, since, trace.records());
         Ok(history)
@@ -95,7 +95,7 @@ fn model_histories(
 /// # Errors
 /// Fails if the script cannot be converted to a scenario.
 pub fn histories(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
     runs: u64,
 ) -> Result<(ClusterHistory, Vec<ClusterHistory>), RecordingError> {
@@ -106,7 +106,7 @@ pub fn histories(
 
 /// Returns the history of a recording and the log lines that could not be parsed.
 fn recorded_history(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     script: &ClusterScript,
 ) -> (ClusterHistory, Vec<(f64, String)>) {
     let name = run_name(recording);
@@ -114,7 +114,7 @@ fn recorded_history(
 }
 
 /// Returns one row, with times, for each kind of line that was skipped or could not be parsed.
-fn skipped_lines(script: &ClusterScript, unparsed: Vec<(f64, String)>) -> Vec<Observation> {
+fn skipped_lines(script: &ClusterScript, unparsed: Vec<(f64, String)>) -> Vec<ComparedAspect> {
     let unparsed = unparsed.into_iter();
     let unparsed = unparsed.map(|(at, what)| (at, format!("the log's line {what}")));
     let mut kinds: BTreeMap<String, Vec<f64>> = BTreeMap::new();

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::observe::statistics::{Millis, min_median_max};
 use crate::recording::error::RecordingError;
-use crate::recording::{LineEvent, RecordedLine, end_time, paired_time};
+use crate::recording::{RecordedEvent, RecordingFileLine, end_time, paired_time};
 
 /// The script of a cluster recording.
 pub struct ClusterScript {
@@ -46,9 +46,9 @@ const CLOSE_AFTER_KILL: Millis = 50.0;
 const BOOT: Millis = 25.0;
 
 /// Returns whether a recording describes its cluster's topology in `node` lines.
-pub fn has_topology(recording: &[RecordedLine]) -> bool {
+pub fn has_topology(recording: &[RecordingFileLine]) -> bool {
     let mut lines = recording.iter();
-    lines.any(|line| matches!(line.event, LineEvent::Node { .. }))
+    lines.any(|line| matches!(line.event, RecordedEvent::Node { .. }))
 }
 
 impl ClusterScript {
@@ -56,7 +56,7 @@ impl ClusterScript {
     ///
     /// # Errors
     /// Fails if the recording has no action on the cluster.
-    pub fn of(recording: &[RecordedLine]) -> Result<ClusterScript, RecordingError> {
+    pub fn of(recording: &[RecordingFileLine]) -> Result<ClusterScript, RecordingError> {
         let paired = paired_time(recording);
         let mut running = recording.iter().filter(|line| line.t >= paired);
         let Some(begins) = running.find(|line| is_action(line)) else {
@@ -88,12 +88,12 @@ impl ClusterScript {
     }
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
-    fn read(&mut self, recording: &[RecordedLine], index: usize, running: bool) {
+    fn read(&mut self, recording: &[RecordingFileLine], index: usize, running: bool) {
         let line = &recording[index];
         let at = line.t - self.begins;
         match &line.event {
-            LineEvent::Config { node_timeout } => self.timeout = Millis::from(*node_timeout),
-            LineEvent::Node {
+            RecordedEvent::Config { node_timeout } => self.timeout = Millis::from(*node_timeout),
+            RecordedEvent::Node {
                 node,
                 primary,
                 slots,
@@ -108,12 +108,12 @@ impl ClusterScript {
                     None => json!({"name": node.to_lowercase(), "slots": ranges}),
                 });
             }
-            LineEvent::Signal { node, sig } if running => {
+            RecordedEvent::Signal { node, sig } if running => {
                 let node = node.to_lowercase();
                 match &**sig {
                     "SIGKILL" => self.add_step(at, json!({"crash": {"node": node}})),
                     "SIGSTOP" => {
-                        let continued = |line: &&RecordedLine| {
+                        let continued = |line: &&RecordingFileLine| {
                             let target = line.signal_target("SIGCONT");
                             target.is_some_and(|to| to.to_lowercase() == node)
                         };
@@ -129,10 +129,10 @@ impl ClusterScript {
                     }
                 }
             }
-            LineEvent::Start { node, .. } if running => {
+            RecordedEvent::Start { node, .. } if running => {
                 self.add_step(at, json!({"restart": {"node": node.to_lowercase()}}));
             }
-            LineEvent::Tx { node, cmd } if running && line.who == "admin" => {
+            RecordedEvent::Tx { node, cmd } if running && line.who == "admin" => {
                 if is_failover(cmd) || cmd == "CLUSTER BUMPEPOCH" {
                     let node = node.to_lowercase();
                     self.add_step(at, json!({"command": {"node": node, "run": [cmd]}}));
@@ -141,7 +141,7 @@ impl ClusterScript {
                     self.skip(line, what, cmd.starts_with("CLUSTER"));
                 }
             }
-            LineEvent::PxDelay { ms, .. } => {
+            RecordedEvent::PxDelay { ms, .. } => {
                 let to = match line.who.strip_prefix("bus") {
                     Some("*") => Some("bus".to_owned()),
                     Some(node) if !node.is_empty() => Some(format!("{}@bus", node.to_lowercase())),
@@ -154,25 +154,26 @@ impl ClusterScript {
                     }
                 }
             }
-            LineEvent::Probe { .. } => {
+            RecordedEvent::Probe { .. } => {
                 let what = "commands whose redirects are not followed (`probe`)".to_owned();
                 self.skip(line, what, false);
             }
-            LineEvent::PxHold {
+            RecordedEvent::PxHold {
                 from: Some(from),
                 dirs,
             } if dirs.len() == 2 => {
                 self.add_clog(at, from, &recording[index..]);
             }
-            LineEvent::PxRelease { from: Some(_), .. } => {}
+            RecordedEvent::PxRelease { from: Some(_), .. } => {}
             // These follow from the crash of the server behind the proxy.
-            LineEvent::PxCut { .. } | LineEvent::PxRefuse if follows_kill(&recording[..index]) => {}
-            LineEvent::PxHold { .. }
-            | LineEvent::PxRelease { .. }
-            | LineEvent::PxReject { .. }
-            | LineEvent::PxRefuse
-            | LineEvent::PxListen
-            | LineEvent::PxCut { .. } => {
+            RecordedEvent::PxCut { .. } | RecordedEvent::PxRefuse
+                if follows_kill(&recording[..index]) => {}
+            RecordedEvent::PxHold { .. }
+            | RecordedEvent::PxRelease { .. }
+            | RecordedEvent::PxReject { .. }
+            | RecordedEvent::PxRefuse
+            | RecordedEvent::PxListen
+            | RecordedEvent::PxCut { .. } => {
                 let what = format!("what the proxy {} does", quoted(&line.who));
                 self.skip(line, what, true);
             }
@@ -182,14 +183,14 @@ impl ClusterScript {
 
     /// Adds a clog for the `px_hold` in `lines[0]`, by which a bus proxy holds both directions of
     /// the connections that `from` opens.
-    fn add_clog(&mut self, at: Millis, from: &str, lines: &[RecordedLine]) {
+    fn add_clog(&mut self, at: Millis, from: &str, lines: &[RecordingFileLine]) {
         let Some(to) = lines[0].who.strip_prefix("bus") else {
             let what = format!("what the proxy {} does", quoted(&lines[0].who));
             return self.skip(&lines[0], what, true);
         };
         let released = lines.iter().find(|line| {
             let of = |whose: &Option<String>| whose.as_deref() == Some(from);
-            let released = matches!(&line.event, LineEvent::PxRelease { from, .. } if of(from));
+            let released = matches!(&line.event, RecordedEvent::PxRelease { from, .. } if of(from));
             released && line.who == lines[0].who
         });
         let lasts = released.map_or(Millis::INFINITY, |line| line.t - lines[0].t);
@@ -206,18 +207,18 @@ impl ClusterScript {
     }
 
     /// Records a skipped line. `matters` means that the line affects the cluster.
-    fn skip(&mut self, line: &RecordedLine, what: String, matters: bool) {
+    fn skip(&mut self, line: &RecordingFileLine, what: String, matters: bool) {
         self.skipped.push((line.t, what));
         self.is_complete &= !matters;
     }
 
     /// Infers the servers' configuration from their behaviour. For example, a node that reports
     /// `cluster_state:ok` while slots have failed does not require full coverage.
-    fn configure(&mut self, recording: &[RecordedLine]) {
+    fn configure(&mut self, recording: &[RecordingFileLine]) {
         let mut known: BTreeMap<&str, BTreeMap<&str, &Value>> = BTreeMap::new();
         let mut partly = false;
         for line in recording {
-            let LineEvent::ClusterInfo { d } = &line.event else {
+            let RecordedEvent::ClusterInfo { d } = &line.event else {
                 continue;
             };
             let info = known.entry(&line.who).or_default();
@@ -226,15 +227,15 @@ impl ClusterScript {
             partly |= is("cluster_state", "ok") && !is("cluster_slots_fail", "0");
         }
         let starts = recording.iter().filter_map(|line| {
-            let LineEvent::Start { node, .. } = &line.event else {
+            let RecordedEvent::Start { node, .. } = &line.event else {
                 return None;
             };
-            let answers = |other: &&RecordedLine| {
+            let answers = |other: &&RecordingFileLine| {
                 other.t > line.t
                     && other.who == *node
                     && matches!(
                         other.event,
-                        LineEvent::Info { .. } | LineEvent::Nodes { .. }
+                        RecordedEvent::Info { .. } | RecordedEvent::Nodes { .. }
                     )
             };
             let first = recording.iter().find(answers)?;
@@ -317,7 +318,7 @@ fn time(millis: Millis) -> String {
 }
 
 /// Returns whether a server was killed just before.
-fn follows_kill(before: &[RecordedLine]) -> bool {
+fn follows_kill(before: &[RecordingFileLine]) -> bool {
     let now = before.last().map_or(0.0, |line| line.t);
     let lines = before.iter().rev();
     let mut recent = lines.take_while(|line| line.t > now - CLOSE_AFTER_KILL);
@@ -329,17 +330,17 @@ fn is_failover(command: &str) -> bool {
 }
 
 /// Returns whether a line is an action on a server.
-fn is_action(line: &RecordedLine) -> bool {
-    if let LineEvent::Tx { cmd, .. } = &line.event {
+fn is_action(line: &RecordingFileLine) -> bool {
+    if let RecordedEvent::Tx { cmd, .. } = &line.event {
         return line.who == "admin" && is_failover(cmd);
     }
-    matches!(line.event, LineEvent::Signal { .. })
+    matches!(line.event, RecordedEvent::Signal { .. })
 }
 
 /// Returns client groups that imitate the recorded clients. A client that stays where it was served
 /// becomes a closed-loop group. A client that sends every command to the same node first becomes
 /// one one-shot client for each command.
-fn clients(recording: &[RecordedLine], begins: Millis, end: Millis) -> Vec<Value> {
+fn clients(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<Value> {
     struct ClientActivity<'a> {
         readonly: bool,
         starts: BTreeSet<&'a str>,
@@ -350,7 +351,7 @@ fn clients(recording: &[RecordedLine], begins: Millis, end: Millis) -> Vec<Value
     }
     let mut known: BTreeMap<&str, ClientActivity<'_>> = BTreeMap::new();
     for line in recording {
-        let LineEvent::Op {
+        let RecordedEvent::Op {
             kind,
             start,
             t0,
@@ -380,7 +381,7 @@ fn clients(recording: &[RecordedLine], begins: Millis, end: Millis) -> Vec<Value
     }
     // After a failure, a recorded client continues at any node.
     let nodes = recording.iter().filter_map(|line| {
-        let LineEvent::Node { node, .. } = &line.event else {
+        let RecordedEvent::Node { node, .. } = &line.event else {
             return None;
         };
         Some(node.to_lowercase())

@@ -7,10 +7,10 @@ use rebound_sim::valkey::{Behaviour, HashSlot};
 
 use super::script::ClusterScript;
 use super::*;
-use crate::recording::{LineEvent, RecordedLine};
-use crate::{Agreement, compare_recording, parse};
+use crate::recording::{RecordedEvent, RecordingFileLine};
+use crate::{ModelAgreement, compare_recording, parse};
 
-fn recording() -> Vec<RecordedLine> {
+fn recording() -> Vec<RecordingFileLine> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/recordings/8.1.8")
         .join("S7-busdelay-1.jsonl");
@@ -18,13 +18,13 @@ fn recording() -> Vec<RecordedLine> {
     parse(&text).expect("a recording")
 }
 
-fn agreement(recording: &[RecordedLine]) -> Agreement {
+fn agreement(recording: &[RecordingFileLine]) -> ModelAgreement {
     let behaviour = Behaviour::named("8.0.1").expect("a behaviour");
     compare_recording(recording, behaviour).expect("a recording of a cluster")
 }
 
 /// Returns the observations that differ after `change` is applied to every line.
-fn differing(change: impl Fn(&mut RecordedLine)) -> Vec<String> {
+fn differing(change: impl Fn(&mut RecordingFileLine)) -> Vec<String> {
     let mut recording = recording();
     recording.iter_mut().for_each(change);
     let agreement = agreement(&recording);
@@ -48,7 +48,7 @@ fn a_failover_is_read_from_a_recording() {
 fn another_reply_is_a_difference() {
     let differs = differing(|line| {
         let answered = line.who == "admin";
-        if let LineEvent::Rx { reply, .. } = &mut line.event
+        if let RecordedEvent::Rx { reply, .. } = &mut line.event
             && answered
         {
             *reply = "-ERR no".into();
@@ -60,7 +60,7 @@ fn another_reply_is_a_difference() {
 #[test]
 fn another_answer_is_a_difference() {
     let differs = differing(|line| {
-        if let LineEvent::Op { cmd, last, red, .. } = &mut line.event
+        if let RecordedEvent::Op { cmd, last, red, .. } = &mut line.event
             && cmd.starts_with("GET")
             && *red == 0
         {
@@ -76,7 +76,7 @@ fn another_answer_is_a_difference() {
 #[test]
 fn a_chain_that_the_model_does_not_have_is_a_difference() {
     let differs = differing(|line| {
-        if let LineEvent::Op { red, .. } = &mut line.event {
+        if let RecordedEvent::Op { red, .. } = &mut line.event {
             *red = (*red * 2).min(3);
         }
     });
@@ -86,7 +86,7 @@ fn a_chain_that_the_model_does_not_have_is_a_difference() {
 #[test]
 fn another_step_duration_is_a_difference() {
     let differs = differing(|line| {
-        if let LineEvent::Log { line: text } = &line.event
+        if let RecordedEvent::Log { line: text } = &line.event
             && text.starts_with("Failover election won")
         {
             line.t -= 150.0;
@@ -102,7 +102,7 @@ fn another_step_duration_is_a_difference() {
 fn logs_without_the_failover_are_rejected() {
     let mut recording = recording();
     recording.retain(|line| {
-        let LineEvent::Log { line } = &line.event else {
+        let RecordedEvent::Log { line } = &line.event else {
             return true;
         };
         !line.starts_with("Failover election won")
@@ -114,7 +114,8 @@ fn logs_without_the_failover_are_rejected() {
 #[test]
 fn another_script_is_refused() {
     let mut recording = recording();
-    recording.retain(|line| !matches!(&line.event, LineEvent::Start { node, .. } if node == "D"));
+    recording
+        .retain(|line| !matches!(&line.event, RecordedEvent::Start { node, .. } if node == "D"));
     let error = read_manual_failover(&recording).expect_err("three nodes");
     assert!(error.to_string().contains("nodes \"A, B, C\""), "{error}");
 }
@@ -125,14 +126,14 @@ fn a_client_that_is_stopped_has_no_answer_to_compare() {
         let mut recording = recording();
         let end = recording
             .iter()
-            .rposition(|line| matches!(line.event, LineEvent::End { .. }));
+            .rposition(|line| matches!(line.event, RecordedEvent::End { .. }));
         let end = end.expect("an end");
         let op = recording
             .iter()
-            .rfind(|line| matches!(line.event, LineEvent::Op { .. }));
+            .rfind(|line| matches!(line.event, RecordedEvent::Op { .. }));
         let mut op = op.expect("a command").clone();
         op.t = recording[end].t - 10.0;
-        if let LineEvent::Op {
+        if let RecordedEvent::Op {
             last,
             t0,
             lat: took,
@@ -165,7 +166,7 @@ fn bus_holds_and_epoch_bumps_become_timeline_steps() {
     let lines = text
         .lines()
         .map(|line| serde_json::from_str(line).expect(line));
-    let script = ClusterScript::of(&lines.collect::<Vec<RecordedLine>>()).expect("a script");
+    let script = ClusterScript::of(&lines.collect::<Vec<RecordingFileLine>>()).expect("a script");
     assert!(script.is_complete, "{:?}", script.skipped);
     let scenario = script.scenario(0);
     for done in [
@@ -179,7 +180,7 @@ fn bus_holds_and_epoch_bumps_become_timeline_steps() {
 
 /// Returns a short recording in which B is told to take over without A. The log lines are those of
 /// 8.1.8.
-fn without_the_primary(how: &str, log: &[(f64, &str, &str)]) -> Vec<RecordedLine> {
+fn without_the_primary(how: &str, log: &[(f64, &str, &str)]) -> Vec<RecordingFileLine> {
     let slot = HashSlot::of(b"k").0;
     let moved = format!("MOVED {slot} 127.0.0.1:7004");
     let mut text = format!(
@@ -197,7 +198,7 @@ fn without_the_primary(how: &str, log: &[(f64, &str, &str)]) -> Vec<RecordedLine
     for (t, who, line) in log {
         text += &format!("\n{{\"t\":{t},\"who\":\"{who}\",\"ev\":\"log\",\"line\":\"{line}\"}}");
     }
-    let mut lines: Vec<RecordedLine> = text
+    let mut lines: Vec<RecordingFileLine> = text
         .lines()
         .map(|line| serde_json::from_str(line).expect(line))
         .collect();

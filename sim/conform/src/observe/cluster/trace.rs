@@ -11,7 +11,7 @@ use rebound_sim::valkey::{
     Reply, Resync, Role, ServerEvent,
 };
 
-use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, ShardWrites};
+use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, ShardWrites};
 use crate::observe::statistics::Millis;
 
 /// A sink that keeps all trace records except the network's.
@@ -151,7 +151,8 @@ impl ClusterHistory {
     /// Removes the node's last demotion. A real server logs a demotion only if it keeps its
     /// replication ID for a partial resync, and a node that joins another shard does not.
     fn forget_demotion(&mut self, node: &str) {
-        let demoted = |m: &ClusterMilestone| m.node == node && m.what == MilestoneKind::Demoted;
+        let demoted =
+            |m: &ClusterMilestone| m.node == node && m.what == ClusterMilestoneKind::Demoted;
         if let Some(last) = self.milestones.iter().rposition(demoted) {
             self.milestones.remove(last);
         }
@@ -166,7 +167,7 @@ impl ClusterHistory {
         at: Millis,
         node: NodeId,
         note: ServerEvent,
-    ) -> Option<MilestoneKind> {
+    ) -> Option<ClusterMilestoneKind> {
         let name_of = |node: NodeId| plan.node_name(node).to_lowercase();
         match note {
             ServerEvent::Cluster(event) => {
@@ -182,8 +183,8 @@ impl ClusterHistory {
                 };
                 let before = traced.roles.insert(node, role).unwrap_or(first);
                 (before != role).then_some(match role {
-                    Role::Primary => MilestoneKind::Promoted,
-                    Role::Replica => MilestoneKind::Demoted,
+                    Role::Primary => ClusterMilestoneKind::Promoted,
+                    Role::Replica => ClusterMilestoneKind::Demoted,
                 })
             }
             ServerEvent::Resync { peer, how } => {
@@ -195,12 +196,12 @@ impl ClusterHistory {
                         at,
                         node: name_of(replica),
                         what: match how {
-                            Resync::Partial => MilestoneKind::GoesOn,
+                            Resync::Partial => ClusterMilestoneKind::GoesOn,
                             Resync::NoHistory
                             | Resync::OtherHistory
                             | Resync::AheadOfHistory
                             | Resync::NoBacklog
-                            | Resync::NotInBacklog => MilestoneKind::StartsOver,
+                            | Resync::NotInBacklog => ClusterMilestoneKind::StartsOver,
                         },
                     });
                 }
@@ -250,19 +251,19 @@ fn milestone_of(
     node: NodeId,
     event: ClusterEvent,
     name_of: &impl Fn(NodeId) -> String,
-) -> Option<MilestoneKind> {
+) -> Option<ClusterMilestoneKind> {
     Some(match event {
-        ClusterEvent::PossiblyFailing { peer } => MilestoneKind::Suspects(name_of(peer)),
-        ClusterEvent::Failed { peer } => MilestoneKind::Fails(name_of(peer)),
-        ClusterEvent::Reachable { peer } => MilestoneKind::TakesBack(name_of(peer)),
+        ClusterEvent::PossiblyFailing { peer } => ClusterMilestoneKind::Suspects(name_of(peer)),
+        ClusterEvent::Failed { peer } => ClusterMilestoneKind::Fails(name_of(peer)),
+        ClusterEvent::Reachable { peer } => ClusterMilestoneKind::TakesBack(name_of(peer)),
         ClusterEvent::State { state } => match state {
-            ClusterHealth::Ok => MilestoneKind::Up,
+            ClusterHealth::Ok => ClusterMilestoneKind::Up,
             ClusterHealth::Starting | ClusterHealth::NotCovered | ClusterHealth::InMinority => {
-                MilestoneKind::Down
+                ClusterMilestoneKind::Down
             }
         },
         ClusterEvent::CannotFailOver { why } => match why {
-            rebound_sim::valkey::CannotFailOver::Expired => MilestoneKind::Expires,
+            rebound_sim::valkey::CannotFailOver::Expired => ClusterMilestoneKind::Expires,
             // No recording has such a replica.
             rebound_sim::valkey::CannotFailOver::DataTooOld => return None,
         },
@@ -270,27 +271,31 @@ fn milestone_of(
             delay,
             rank,
             primaries,
-        } => MilestoneKind::Plans {
+        } => ClusterMilestoneKind::Plans {
             delay: (delay.0 / 1_000_000) as Millis,
             rank,
             primaries,
         },
-        ClusterEvent::ElectionMoved { .. } => MilestoneKind::Moves,
-        ClusterEvent::ElectionReset { why, .. } => MilestoneKind::GivesUp(why),
-        ClusterEvent::ElectionStarted { epoch } => MilestoneKind::Asks(epoch),
-        ClusterEvent::ElectionWon { epoch } => MilestoneKind::Wins(epoch),
-        ClusterEvent::Voted { to, epoch } => MilestoneKind::Votes(name_of(to), epoch),
-        ClusterEvent::VoteRefused { to, why, .. } => MilestoneKind::Refuses(name_of(to), why),
-        ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
-            MilestoneKind::Accepts
+        ClusterEvent::ElectionMoved { .. } => ClusterMilestoneKind::Moves,
+        ClusterEvent::ElectionReset { why, .. } => ClusterMilestoneKind::GivesUp(why),
+        ClusterEvent::ElectionStarted { epoch } => ClusterMilestoneKind::Asks(epoch),
+        ClusterEvent::ElectionWon { epoch } => ClusterMilestoneKind::Wins(epoch),
+        ClusterEvent::Voted { to, epoch } => ClusterMilestoneKind::Votes(name_of(to), epoch),
+        ClusterEvent::VoteRefused { to, why, .. } => {
+            ClusterMilestoneKind::Refuses(name_of(to), why)
         }
-        ClusterEvent::ManualFailoverStarted { replica } => MilestoneKind::Pauses(name_of(replica)),
+        ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
+            ClusterMilestoneKind::Accepts
+        }
+        ClusterEvent::ManualFailoverStarted { replica } => {
+            ClusterMilestoneKind::Pauses(name_of(replica))
+        }
         ClusterEvent::ManualFailoverEnded { how } => match how {
             ManualFailoverEnd::Over => return None,
-            ManualFailoverEnd::TimedOut => MilestoneKind::TimesOut,
+            ManualFailoverEnd::TimedOut => ClusterMilestoneKind::TimesOut,
         },
-        ClusterEvent::EpochTaken { epoch, .. } => MilestoneKind::TakesEpoch(epoch),
-        ClusterEvent::SlotsMoved { to, .. } => MilestoneKind::Learns(name_of(to)),
+        ClusterEvent::EpochTaken { epoch, .. } => ClusterMilestoneKind::TakesEpoch(epoch),
+        ClusterEvent::SlotsMoved { to, .. } => ClusterMilestoneKind::Learns(name_of(to)),
         // A recording shows this only as a change of the node's primary.
         ClusterEvent::ShardJoined { .. } => return None,
         // A recording shows these only as a change in `CLUSTER NODES`.

@@ -4,7 +4,7 @@ use rebound_sim::scenario::Plan;
 
 use super::MetricComparison;
 use super::measurements::{ClientCounter, RunMetric, TO_THE_END};
-use crate::agreement::{Difference, difference};
+use crate::agreement::{ModelDifference, difference};
 
 impl RunMetric {
     /// Returns the title of the table row that the metric belongs to.
@@ -38,7 +38,7 @@ impl RunMetric {
 
 impl MetricComparison<'_> {
     /// Describes both distributions and the p-value.
-    pub(super) fn difference(&self) -> Difference {
+    pub(super) fn difference(&self) -> ModelDifference {
         let p_value = match self.probability {
             Some(probability) if probability >= MIN_P_VALUE => {
                 format!("p = {}", rounded(probability))

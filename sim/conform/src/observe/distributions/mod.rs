@@ -15,12 +15,12 @@ use std::sync::Arc;
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use super::live_plan::after_warm_up;
 use super::observed::ObservedRun;
-use super::statistics::kuiper::{BoundedValue, probability};
-use crate::agreement::{self, Observation, observation};
+use super::statistics::kuiper::{MeasurementWithBounds, probability};
+use crate::agreement::{self, ComparedAspect, observation};
 use measurements::{RunMetric, TO_THE_END};
 
 pub use measurements::RunMeasurements;
@@ -46,13 +46,13 @@ pub fn compare(
     plan: &Arc<Plan>,
     behaviour: &'static Behaviour,
     real: &[RunMeasurements],
-) -> Vec<Observation> {
+) -> Vec<ComparedAspect> {
     if real.len() < MIN_RUNS {
         return not_compared(format!("only {} of the {MIN_RUNS} runs needed", real.len()));
     }
     let (later, begins) = after_warm_up(plan);
     let later = Arc::new(later);
-    let mut runner = Runner::new(later.clone(), behaviour);
+    let mut runner = ScenarioRunner::new(later.clone(), behaviour);
     let seeds = real.len() * SEEDS.div_ceil(real.len());
     let model: Vec<RunMeasurements> = (0..seeds as u64)
         .map(|seed| {
@@ -65,7 +65,7 @@ pub fn compare(
 }
 
 /// Returns the single row which reports that the distributions were not compared.
-pub fn not_compared(why: String) -> Vec<Observation> {
+pub fn not_compared(why: String) -> Vec<ComparedAspect> {
     vec![agreement::not_compared(
         "lengths of phases, and counts",
         why,
@@ -85,7 +85,7 @@ fn compare_samples(
     plan: &Plan,
     real: &[RunMeasurements],
     model: &[RunMeasurements],
-) -> Vec<Observation> {
+) -> Vec<ComparedAspect> {
     let runs = real.iter().chain(model);
     let metrics = runs.flat_map(|run| run.values.iter().flat_map(BTreeMap::keys));
     let metrics: BTreeSet<&RunMetric> = metrics.collect();
@@ -116,13 +116,13 @@ fn holm(mut probabilities: Vec<f64>) -> f64 {
 
 impl RunMetric {
     /// Returns the bounds on a real measurement, given the lag of the servers and the driver.
-    fn bounds(&self, measured: u64, late: Duration) -> BoundedValue {
+    fn bounds(&self, measured: u64, late: Duration) -> MeasurementWithBounds {
         let by = match self {
             RunMetric::Phase(..) if measured == TO_THE_END => 0,
             RunMetric::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
             RunMetric::Tries(..) | RunMetric::Clients(..) => measured / COUNT_TOLERANCE,
         };
-        BoundedValue {
+        MeasurementWithBounds {
             least: measured.saturating_sub(by),
             measured,
             most: measured + by,
@@ -138,7 +138,7 @@ impl RunMetric {
             let values =
                 |runs: &[RunMeasurements]| -> Vec<u64> { runs.iter().map(value).collect() };
             let blurred = real.iter().map(|run| self.bounds(value(run), run.late));
-            let blurred: Vec<BoundedValue> = blurred.collect();
+            let blurred: Vec<MeasurementWithBounds> = blurred.collect();
             let (real, model) = (values(real), values(model));
             let all = || real.iter().chain(&model).copied();
             let (least, most) = (all().min().unwrap_or(0), all().max().unwrap_or(0));

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use rebound_engine::{Chooser, Time};
+use rebound_engine::{RandomChooser, Time};
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::{Event, Record, Sink};
 
 use super::*;
-use crate::ObservationOutcome;
-use crate::observe::statistics::kuiper::{BoundedValue, probability, statistic};
+use crate::AspectOutcome;
+use crate::observe::statistics::kuiper::{MeasurementWithBounds, probability, statistic};
 
 /// A primary restarts, and its replica's cron decides when the replica reconnects.
 const SCENARIO: &str = r#"{
@@ -48,7 +48,7 @@ fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<RunMeasurements> {
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let (plan, begins) = after_warm_up(plan);
     let plan = &Arc::new(plan);
-    let mut runner = Runner::new(plan.clone(), behaviour);
+    let mut runner = ScenarioRunner::new(plan.clone(), behaviour);
     let mut chance = chance(seeds.start);
     let one = |seed| {
         let mut late = Late {
@@ -63,14 +63,14 @@ fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<RunMeasurements> {
 }
 
 fn chance(seed: u64) -> impl FnMut(u64) -> u64 {
-    let mut chooser = Chooser::default();
+    let mut chooser = RandomChooser::default();
     let stream = chooser.stream("sample".to_owned());
     chooser.reset(seed);
     move |below| chooser.below(stream, "value", below)
 }
 
-fn differing(found: &[Observation]) -> Vec<&str> {
-    let differs = |one: &&Observation| one.differs();
+fn differing(found: &[ComparedAspect]) -> Vec<&str> {
+    let differs = |one: &&ComparedAspect| one.differs();
     found.iter().filter(differs).map(|one| &*one.what).collect()
 }
 
@@ -118,12 +118,12 @@ fn few_runs_are_not_compared() {
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let found = compare(&plan, behaviour, &runs(&plan, 0..4));
     let why = "only 4 of the 5 runs needed".to_owned();
-    assert_eq!(found[0].outcome, ObservationOutcome::NotCompared { why });
+    assert_eq!(found[0].outcome, AspectOutcome::NotCompared { why });
     assert_eq!(found.len(), 1);
 }
 
-const fn exactly(measured: u64) -> BoundedValue {
-    BoundedValue {
+const fn exactly(measured: u64) -> MeasurementWithBounds {
+    MeasurementWithBounds {
         least: measured,
         measured,
         most: measured,
@@ -141,7 +141,7 @@ fn drawn(seed: u64, from: u64, to: u64, count: usize) -> Vec<u64> {
 /// Returns the p-value for these durations of a phase.
 fn of_phase(real: &[u64], model: &[u64]) -> f64 {
     let phase = RunMetric::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
-    let real: Vec<BoundedValue> = real
+    let real: Vec<MeasurementWithBounds> = real
         .iter()
         .map(|value| phase.bounds(*value, Duration::ZERO))
         .collect();
@@ -170,7 +170,7 @@ fn the_same_distribution_differs_as_seldom_as_it_says() {
     for seed in 0..SAMPLES {
         let model = drawn(seed, 0, 300, 100);
         let mut real = drawn(seed + SAMPLES, 0, 300, 10);
-        let exact: Vec<BoundedValue> = real.iter().copied().map(exactly).collect();
+        let exact: Vec<MeasurementWithBounds> = real.iter().copied().map(exactly).collect();
         found[0] += u64::from(probability(&exact, &model) <= 0.1);
         let late = drawn(seed + 2 * SAMPLES, 0, 20, real.len());
         for (value, late) in real.iter_mut().zip(late) {
@@ -194,7 +194,8 @@ fn the_p_value_matches_full_enumeration() {
                     .enumerate()
                     .filter(move |(index, _)| deal >> index & 1 == side)
             };
-            let real: Vec<BoundedValue> = to(1).map(|(_, value)| exactly(*value)).collect();
+            let real: Vec<MeasurementWithBounds> =
+                to(1).map(|(_, value)| exactly(*value)).collect();
             let model: Vec<u64> = to(0).map(|(_, value)| *value).collect();
             (statistic(&real, &model), probability(&real, &model))
         });

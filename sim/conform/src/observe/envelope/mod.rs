@@ -14,14 +14,14 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Behaviour, NodeId};
-use rebound_sim::world::Runner;
+use rebound_sim::world::ScenarioRunner;
 
 use super::cluster::{self, ClusterHistory, ClusterTrace};
 use super::findings::{LiveFindings, check_live_support};
 use super::live_plan::{after_warm_up, with_jitter};
 use super::observed::ObservedRun;
 use super::sentinels::{self, SentinelHistory, SentinelTrace};
-use crate::agreement::{Observation, difference, observation};
+use crate::agreement::{ComparedAspect, difference, observation};
 use crate::recording::ms;
 
 /// A live run must show a command outcome that every model run has at least this often.
@@ -83,7 +83,7 @@ fn with_polling_slack(plan: &Plan) -> Arc<Plan> {
 }
 
 /// The model's runs of one scenario, against which live runs are compared.
-pub struct Envelope {
+pub struct ModelRunEnvelope {
     plan: Arc<Plan>,
     begins: Time,
     behaviour: &'static Behaviour,
@@ -91,7 +91,7 @@ pub struct Envelope {
     /// differs, have jitter.
     exact_seeds: u64,
     tolerant: Arc<Plan>,
-    runner: Runner,
+    runner: ScenarioRunner,
     runs: Vec<ModelRun>,
     /// The history of each run, if the plan has a cluster.
     cluster_histories: Vec<ClusterHistory>,
@@ -99,16 +99,16 @@ pub struct Envelope {
     sentinel_histories: Vec<SentinelHistory>,
 }
 
-impl Envelope {
+impl ModelRunEnvelope {
     /// Runs `plan` with seeds `0..seeds`.
-    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) -> Envelope {
+    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) -> ModelRunEnvelope {
         let (plan, begins) = after_warm_up(&plan);
         let plan = Arc::new(plan);
-        let mut envelope = Envelope {
+        let mut envelope = ModelRunEnvelope {
             begins,
             behaviour,
             exact_seeds: seeds,
-            runner: Runner::new(plan.clone(), behaviour),
+            runner: ScenarioRunner::new(plan.clone(), behaviour),
             tolerant: with_polling_slack(&plan),
             plan,
             runs: Vec::new(),
@@ -136,7 +136,7 @@ impl Envelope {
                 let (late, idle) = with_jitter(&self.plan, seed);
                 begins += idle;
                 plan = Arc::new(late);
-                self.runner = Runner::new(plan.clone(), self.behaviour);
+                self.runner = ScenarioRunner::new(plan.clone(), self.behaviour);
             }
             let mut observer = RunObserver {
                 observed: ObservedRun::new(&self.plan, begins),
@@ -187,7 +187,7 @@ impl Envelope {
         missed: &[usize],
         cluster_history: Option<&ClusterHistory>,
         sentinel_history: Option<&SentinelHistory>,
-    ) -> Vec<Observation> {
+    ) -> Vec<ComparedAspect> {
         let most = match self.plan.cluster {
             Some(_) => MAX_CLUSTER_SEEDS,
             None => MAX_SEEDS,
@@ -201,14 +201,14 @@ impl Envelope {
             if let Some(real) = sentinel_history {
                 found.extend(sentinels::compare_histories(real, &self.sentinel_histories));
             }
-            if self.seeds() >= most || !found.iter().any(Observation::differs) {
+            if self.seeds() >= most || !found.iter().any(ComparedAspect::differs) {
                 return found;
             }
             self.grow((self.seeds() * 2).min(most));
         }
     }
 
-    fn compare_observed(&self, live: &ObservedRun, findings: &LiveFindings) -> Vec<Observation> {
+    fn compare_observed(&self, live: &ObservedRun, findings: &LiveFindings) -> Vec<ComparedAspect> {
         let mut found = Vec::new();
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
         for node in nodes.clone() {
@@ -232,7 +232,7 @@ impl Envelope {
 
     /// Compares which triggers fired. A step whose trigger never fired did not run, so its effects
     /// cannot be compared.
-    fn compare_triggers(&self, missed: &[usize]) -> Vec<Observation> {
+    fn compare_triggers(&self, missed: &[usize]) -> Vec<ComparedAspect> {
         let items = self.plan.timeline.iter().enumerate();
         let waiting = items.filter(|(_, item)| matches!(item.occasion, StepTiming::When { .. }));
         let mut found = Vec::new();
@@ -255,7 +255,7 @@ impl Envelope {
         self.plan.node_name(node)
     }
 
-    fn compare_operator(&self, live: &ObservedRun, node: NodeId) -> Option<Observation> {
+    fn compare_operator(&self, live: &ObservedRun, node: NodeId) -> Option<ComparedAspect> {
         let texts = |observed: &ObservedRun| -> Vec<String> {
             let entries = observed.operator.get(&node).into_iter().flatten();
             entries.map(|(_, text)| text.clone()).collect()
@@ -276,7 +276,7 @@ impl Envelope {
 
     /// Compares a node's states. Polls can miss short ones, so the live states must be a
     /// subsequence of some run's, and must include every state that lasts long in all runs.
-    fn compare_states(&self, live: &ObservedRun, node: NodeId) -> Observation {
+    fn compare_states(&self, live: &ObservedRun, node: NodeId) -> ComparedAspect {
         let index = usize::from(node.0);
         let real: Vec<&str> = texts(&live.states[index]);
         let runs = || self.observed_runs().map(|run| &run.states[index]);
@@ -304,7 +304,7 @@ impl Envelope {
         observation(what, real.len(), differences)
     }
 
-    fn compare_final_states(&self, live: &ObservedRun) -> Observation {
+    fn compare_final_states(&self, live: &ObservedRun) -> ComparedAspect {
         let words = |observed: &ObservedRun| {
             let states = self.plan.nodes.iter().zip(observed.last_states());
             Vec::from_iter(states.map(|(node, state)| format!("{} {state}", node.name))).join("; ")
@@ -323,7 +323,7 @@ impl Envelope {
         live: &ObservedRun,
         from: NodeId,
         to: NodeId,
-    ) -> Option<Observation> {
+    ) -> Option<ComparedAspect> {
         let entries = |observed: &ObservedRun| -> BTreeMap<String, Time> {
             let mut entries = BTreeMap::new();
             let links = (from, to, 0)..=(from, to, u64::MAX);
@@ -367,7 +367,7 @@ impl Envelope {
         Some(observation(what, real.len(), differences))
     }
 
-    fn compare_commands(&self, live: &ObservedRun, group: usize) -> Observation {
+    fn compare_commands(&self, live: &ObservedRun, group: usize) -> ComparedAspect {
         let runs = || self.observed_runs().map(|run| &run.commands);
         let mut differences = Vec::new();
         let mut total = 0;
@@ -392,7 +392,7 @@ impl Envelope {
         observation(what, total as usize, differences)
     }
 
-    fn compare_findings(&self, findings: &LiveFindings) -> Vec<Observation> {
+    fn compare_findings(&self, findings: &LiveFindings) -> Vec<ComparedAspect> {
         let mut found = Vec::new();
         let observed = |check: &CheckId| check_live_support(*check).is_ok();
         for check in CheckId::ALL.into_iter().filter(observed) {

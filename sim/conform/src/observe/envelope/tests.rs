@@ -22,10 +22,10 @@ fn differing(gap: &str, missed: &[usize]) -> Vec<String> {
     let plan = parse(&SCENARIO.replace("GAP", gap), "swap.json").expect("a scenario");
     let plan = Arc::new(plan);
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
-    let envelope = Envelope::new(plan, behaviour, 3);
+    let envelope = ModelRunEnvelope::new(plan, behaviour, 3);
     let mut found = envelope.compare_triggers(missed);
     found.extend(envelope.compare_findings(&LiveFindings::default()));
-    found.retain(Observation::differs);
+    found.retain(ComparedAspect::differs);
     found.into_iter().map(|one| one.what).collect()
 }
 

@@ -1,8 +1,8 @@
 //! Statistical comparison of real Sentinel histories with the model's.
 
 use super::history::{SentinelHistory, SentinelMilestone};
-use crate::agreement::{Observation, difference, observation};
-use crate::observe::containment::{StepDuration, event_differences};
+use crate::agreement::{ComparedAspect, difference, observation};
+use crate::observe::containment::{MilestoneDuration, event_differences};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, expected_range, kuiper_p_value, min_median_max,
 };
@@ -14,7 +14,7 @@ const SLACK: Millis = 60.0;
 pub fn compare_histories(
     recorded: &SentinelHistory,
     model: &[SentinelHistory],
-) -> Vec<Observation> {
+) -> Vec<ComparedAspect> {
     vec![
         compare_events(recorded, model),
         compare_times(recorded, model),
@@ -22,7 +22,7 @@ pub fn compare_histories(
 }
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
-fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
+fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> ComparedAspect {
     let events = recorded.by_role();
     let in_model = model.iter().flat_map(SentinelHistory::by_role);
     let is_due = |latest| latest + SLACK + recorded.late < recorded.end;
@@ -30,7 +30,7 @@ fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Obse
     observation("Sentinel events", events.len(), differences)
 }
 
-fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
+fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> ComparedAspect {
     let mut differences = Vec::new();
     let mut compared = 0;
     for of in SentinelMilestone::ALL {
@@ -38,7 +38,7 @@ fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Obser
             continue;
         };
         let in_model: Vec<Millis> = model.iter().filter_map(|run| run.time(of)).collect();
-        let step = StepDuration {
+        let step = MilestoneDuration {
             what: of.name().to_owned(),
             at: real,
             took: real,
@@ -59,7 +59,7 @@ fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Obser
 pub fn compare_distributions(
     recorded: &[SentinelHistory],
     model: &[SentinelHistory],
-) -> Vec<Observation> {
+) -> Vec<ComparedAspect> {
     let compared = |of: SentinelMilestone| {
         let times = |runs: &[SentinelHistory]| -> Vec<Millis> {
             runs.iter().filter_map(|run| run.time(of)).collect()

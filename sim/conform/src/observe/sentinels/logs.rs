@@ -7,7 +7,7 @@ use rebound_sim::sentinel::SentinelEvent;
 use super::history::{SentinelHistory, SentinelLogEntry};
 use super::script::SentinelScript;
 use crate::observe::statistics::Millis;
-use crate::recording::{LineEvent, RecordedLine};
+use crate::recording::{RecordedEvent, RecordingFileLine};
 
 /// The error of log timestamps, which have whole milliseconds and come from another clock.
 const CLOCK: Millis = 10.0;
@@ -15,7 +15,10 @@ const CLOCK: Millis = 10.0;
 impl SentinelHistory {
     /// Reads the history of a recording from the first action of its script on.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
-    pub(super) fn recorded(recording: &[RecordedLine], script: &SentinelScript) -> SentinelHistory {
+    pub(super) fn recorded(
+        recording: &[RecordingFileLine],
+        script: &SentinelScript,
+    ) -> SentinelHistory {
         let mut history = SentinelHistory {
             primary: "a".to_owned(),
             ..SentinelHistory::default()
@@ -24,7 +27,7 @@ impl SentinelHistory {
         for line in recording {
             let at = line.t - begins;
             match &line.event {
-                LineEvent::Log { line: text } if script.is_sentinel(&line.who) => {
+                RecordedEvent::Log { line: text } if script.is_sentinel(&line.who) => {
                     let by = line.who.clone();
                     let said = script.names.parse_event(text);
                     history
@@ -36,32 +39,32 @@ impl SentinelHistory {
                             what,
                         }));
                 }
-                LineEvent::Op { last, node, .. } if script.is_client(&line.who) => {
+                RecordedEvent::Op { last, node, .. } if script.is_client(&line.who) => {
                     let is_error = last.as_str().is_some_and(|reply| reply.starts_with('-'));
                     if !last.is_null() && !is_error {
                         let client = history.clients.entry(line.who.clone()).or_default();
                         client.served.push((at, node.to_lowercase()));
                     }
                 }
-                LineEvent::Error {} if at > 0.0 => {
+                RecordedEvent::Error {} if at > 0.0 => {
                     history.clients.entry(line.who.clone()).or_default().errors += 1;
                 }
-                LineEvent::Lost { acked, missing, .. } => {
+                RecordedEvent::Lost { acked, missing, .. } => {
                     history.writes.0 = history.writes.0.max(*acked);
                     history.writes.1 = history.writes.1.max(*missing);
                 }
-                LineEvent::End { loop_maxlag_ms } => history.late = *loop_maxlag_ms,
+                RecordedEvent::End { loop_maxlag_ms } => history.late = *loop_maxlag_ms,
                 _ => {}
             }
         }
         // Events after the last command or the count of lost writes belong to the teardown.
-        let ends = |event: &LineEvent| {
+        let ends = |event: &RecordedEvent| {
             matches!(
                 event,
-                LineEvent::Op { .. }
-                    | LineEvent::Probe { .. }
-                    | LineEvent::Error {}
-                    | LineEvent::Lost { .. }
+                RecordedEvent::Op { .. }
+                    | RecordedEvent::Probe { .. }
+                    | RecordedEvent::Error {}
+                    | RecordedEvent::Lost { .. }
             )
         };
         let last = recording.iter().rev().find(|line| ends(&line.event));

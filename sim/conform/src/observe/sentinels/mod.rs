@@ -13,7 +13,7 @@ mod trace;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::Runner;
+use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{self, Plan};
 use rebound_sim::sentinel::SentinelConfig;
 use rebound_sim::trace::Record;
@@ -22,9 +22,9 @@ use rebound_sim::valkey::Behaviour;
 use super::containment::compare_with_more_runs;
 use super::live_plan::use_loopback_tcp;
 use super::statistics::Millis;
-use crate::agreement::Observation;
+use crate::agreement::ComparedAspect;
 use crate::recording::error::RecordingError;
-use crate::recording::{LineEvent, RecordedLine};
+use crate::recording::{RecordedEvent, RecordingFileLine};
 
 pub use compare::{compare_distributions, compare_histories};
 pub use history::{ClientHistory, LIBRARIES, SentinelHistory, SentinelLogEntry, SentinelMilestone};
@@ -39,9 +39,9 @@ pub use crate::compat::sentinels::*;
 const MAX_RUNS: u64 = 1_280;
 
 /// Returns whether a recording has Sentinels.
-pub(crate) fn has_sentinels(recording: &[RecordedLine]) -> bool {
+pub(crate) fn has_sentinels(recording: &[RecordingFileLine]) -> bool {
     let mut lines = recording.iter();
-    lines.any(|line| matches!(line.event, LineEvent::Sentinels { .. }))
+    lines.any(|line| matches!(line.event, RecordedEvent::Sentinels { .. }))
 }
 
 /// Compares a recording that has Sentinels with the model.
@@ -49,9 +49,9 @@ pub(crate) fn has_sentinels(recording: &[RecordedLine]) -> bool {
 /// # Errors
 /// Fails if its script cannot be converted to a scenario.
 pub(crate) fn compare_recording(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
-) -> Result<Vec<Observation>, RecordingError> {
+) -> Result<Vec<ComparedAspect>, RecordingError> {
     let script = SentinelScript::of(recording)?;
     let history = SentinelHistory::recorded(recording, &script);
     let plan = plan_of(&script)?;
@@ -74,7 +74,7 @@ pub fn live_history(plan: &Plan, records: &[Record], late: Duration) -> Sentinel
 /// # Errors
 /// Fails if the script cannot be converted to a scenario.
 pub fn histories(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
     runs: std::ops::Range<u64>,
     change: impl Fn(&mut SentinelConfig),
@@ -107,7 +107,7 @@ pub fn model_histories(
     runs: std::ops::Range<u64>,
 ) -> Vec<SentinelHistory> {
     let plan = Arc::new(plan);
-    let mut runner = Runner::new(plan.clone(), behaviour);
+    let mut runner = ScenarioRunner::new(plan.clone(), behaviour);
     let run = |seed| {
         let mut trace = SentinelTrace::default();
         let report = runner.run(seed, &mut trace);

@@ -11,7 +11,7 @@ use super::history::LIBRARIES;
 use super::logs::InstanceNames;
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
-use crate::recording::{LineEvent, ProxyDirection, RecordedLine, paired_time};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, paired_time};
 
 /// The recorder reacts to an event within this time.
 const REACTION_TIME: Millis = 300.0;
@@ -62,10 +62,10 @@ impl SentinelScript {
     ///
     /// # Errors
     /// Fails if the recording has no action, or one that the model does not support.
-    pub fn of(recording: &[RecordedLine]) -> Result<SentinelScript, RecordingError> {
+    pub fn of(recording: &[RecordingFileLine]) -> Result<SentinelScript, RecordingError> {
         let mark = recording
             .iter()
-            .find(|line| matches!(line.event, LineEvent::Mark { .. }));
+            .find(|line| matches!(line.event, RecordedEvent::Mark { .. }));
         let Some(mark) = mark else {
             return Err(RecordingError::whole(
                 "no action",
@@ -94,15 +94,15 @@ impl SentinelScript {
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read(
         &mut self,
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         index: usize,
         running: bool,
     ) -> Result<(), RecordingError> {
         let line = &recording[index];
         let at = line.t - self.began;
         match &line.event {
-            LineEvent::Meta { label, .. } => self.sentinel = json!({"version": release(label)}),
-            LineEvent::Sentinels {
+            RecordedEvent::Meta { label, .. } => self.sentinel = json!({"version": release(label)}),
+            RecordedEvent::Sentinels {
                 sentinels,
                 quorum,
                 down_after,
@@ -119,7 +119,7 @@ impl SentinelScript {
                     "config_write": {"log_normal": {"median": "9ms", "p99": "150ms"}},
                 });
             }
-            LineEvent::Start { node, port, .. } if !running => {
+            RecordedEvent::Start { node, port, .. } if !running => {
                 // A Sentinel announces its proxy's port.
                 let is_sentinel = node.starts_with('s');
                 let port = if is_sentinel { port + 10 } else { *port };
@@ -128,29 +128,29 @@ impl SentinelScript {
                     self.nodes.push(node.to_lowercase());
                 }
             }
-            LineEvent::Log { line: text } => {
+            RecordedEvent::Log { line: text } => {
                 if let Some(id) = text.strip_prefix("Sentinel ID is ") {
                     self.names.ids.insert(id.to_owned(), line.who.clone());
                     self.uptime = self.uptime.max(-at);
                 }
             }
-            LineEvent::Start { node, .. } => {
+            RecordedEvent::Start { node, .. } => {
                 self.add_step(at, json!({"restart": {"node": self.model_name(node)}}))
             }
-            LineEvent::Signal { node, sig } if running => {
+            RecordedEvent::Signal { node, sig } if running => {
                 self.add_signal(recording, index, node, sig)?
             }
-            LineEvent::Tx { node, cmd } if running && line.who == "admin" => {
+            RecordedEvent::Tx { node, cmd } if running && line.who == "admin" => {
                 self.add_command(at, node, cmd)?;
             }
-            LineEvent::PxHold { dirs, from } if running => {
+            RecordedEvent::PxHold { dirs, from } if running => {
                 self.add_clog(recording, index, dirs, from.as_deref());
             }
-            LineEvent::Op { t0, .. } => {
+            RecordedEvent::Op { t0, .. } => {
                 let begun = self.clients.entry(line.who.clone());
                 begun.or_insert(t0 - self.began);
             }
-            LineEvent::End { .. } => self.lasts = at,
+            RecordedEvent::End { .. } => self.lasts = at,
             _ => {}
         }
         Ok(())
@@ -176,7 +176,7 @@ impl SentinelScript {
     /// just been elected leader, that event becomes the action's trigger.
     fn add_signal(
         &mut self,
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         index: usize,
         node: &str,
         sig: &str,
@@ -189,7 +189,7 @@ impl SentinelScript {
             .rev()
             .take_while(|before| line.t - before.t < REACTION_TIME);
         let mut said = recent.filter_map(|before| {
-            let LineEvent::Log { line: text } = &before.event else {
+            let RecordedEvent::Log { line: text } = &before.event else {
                 return None;
             };
             let (what, about) = self.names.parse_event(text)?;
@@ -207,7 +207,8 @@ impl SentinelScript {
                 json!({"crash": {"node": name}})
             }
             "SIGSTOP" => {
-                let resumes = |line: &&RecordedLine| line.signal_target("SIGCONT") == Some(node);
+                let resumes =
+                    |line: &&RecordingFileLine| line.signal_target("SIGCONT") == Some(node);
                 let until = recording[index..].iter().find(resumes);
                 let lasts = until.map_or(1_000.0, |until| until.t - line.t);
                 json!({"pause": {"node": name, "lasts": format!("{lasts:.0}ms")}})
@@ -222,7 +223,7 @@ impl SentinelScript {
         let hands_over = recording[..index].iter().rev().find(|before| {
             let promoted =
                 |d: &serde_json::Map<String, Value>| d.get("role") == Some(&json!("master"));
-            matches!(&before.event, LineEvent::Info { d } if promoted(d) && before.who != node)
+            matches!(&before.event, RecordedEvent::Info { d } if promoted(d) && before.who != node)
                 && line.t - before.t < REACTION_TIME
         });
         if let Some((_, what, _)) = cause {
@@ -297,7 +298,7 @@ impl SentinelScript {
     /// Adds a clog for the time in which a Sentinel's proxy holds data.
     fn add_clog(
         &mut self,
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         index: usize,
         dirs: &[ProxyDirection],
         from: Option<&str>,
@@ -306,8 +307,8 @@ impl SentinelScript {
         let Some(to) = line.who.strip_prefix('P').filter(|to| self.is_sentinel(to)) else {
             return;
         };
-        let released = |later: &&RecordedLine| {
-            later.who == line.who && matches!(later.event, LineEvent::PxRelease { .. })
+        let released = |later: &&RecordingFileLine| {
+            later.who == line.who && matches!(later.event, RecordedEvent::PxRelease { .. })
         };
         let until = recording[index..].iter().find(released);
         let until = until.or(recording.last()).map_or(line.t, |until| until.t);

@@ -8,7 +8,7 @@
 
 /// A value measured on a busy machine, with bounds on the true value.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct BoundedValue {
+pub(crate) struct MeasurementWithBounds {
     pub least: u64,
     pub measured: u64,
     pub most: u64,
@@ -24,7 +24,7 @@ const MAX_STATISTIC: f64 = 4.0;
 ///
 /// The result is exact given the ties: it counts all assignments of the pooled values to the two
 /// samples.
-pub(crate) fn probability(real: &[BoundedValue], model: &[u64]) -> f64 {
+pub(crate) fn probability(real: &[MeasurementWithBounds], model: &[u64]) -> f64 {
     let mut pooled: Vec<u64> = real.iter().map(|value| value.measured).collect();
     pooled.extend(model);
     pooled.sort_unstable();
@@ -54,7 +54,7 @@ pub(crate) fn probability(real: &[BoundedValue], model: &[u64]) -> f64 {
 }
 
 /// Returns Kuiper's statistic, multiplied by the sizes of both samples.
-pub(crate) fn statistic(real: &[BoundedValue], model: &[u64]) -> i64 {
+pub(crate) fn statistic(real: &[MeasurementWithBounds], model: &[u64]) -> i64 {
     let sorted = |mut values: Vec<u64>| {
         values.sort_unstable();
         values

@@ -2,7 +2,7 @@
 
 pub(crate) mod kuiper;
 
-use kuiper::{BoundedValue, probability};
+use kuiper::{MeasurementWithBounds, probability};
 
 /// The p-value below which two samples count as different.
 pub(crate) const SIGNIFICANCE: f64 = 0.001;
@@ -33,7 +33,7 @@ pub(crate) fn min_median_max(values: &[f64]) -> Option<[f64; 3]> {
 /// Returns the p-value of Kuiper's test. Each `real` value may be off by `blur`.
 pub(crate) fn kuiper_p_value(real: &[f64], model: &[f64], blur: f64) -> f64 {
     let whole = |value: f64| (value.max(0.0) * 1e3).round() as u64;
-    let real = real.iter().map(|value| BoundedValue {
+    let real = real.iter().map(|value| MeasurementWithBounds {
         least: whole(value - blur),
         measured: whole(*value),
         most: whole(value + blur),

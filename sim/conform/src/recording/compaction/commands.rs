@@ -7,7 +7,7 @@ use std::ops::Range;
 use serde_json::Value;
 
 use super::ChangeIntervals;
-use crate::recording::{LineEvent, RecordedLine, client_group};
+use crate::recording::{RecordedEvent, RecordingFileLine, client_group};
 
 /// A slower command has waited for something.
 const LONG_MS: f64 = 20.0;
@@ -23,7 +23,7 @@ const AFTER_MS: f64 = 70.0;
 type RepetitionKey = (String, String, Vec<String>, String);
 
 /// Returns the line indices of the commands to keep.
-pub fn select(recording: &[RecordedLine]) -> BTreeSet<usize> {
+pub fn select(recording: &[RecordingFileLine]) -> BTreeSet<usize> {
     let changes = super::changes(recording);
     let mut chosen = BTreeSet::new();
     let intervals = ChangeIntervals::of(&changes);
@@ -31,7 +31,7 @@ pub fn select(recording: &[RecordedLine]) -> BTreeSet<usize> {
     let mut first = BTreeMap::new();
     let mut clients: BTreeMap<&String, (usize, u32)> = BTreeMap::new();
     for (index, line) in recording.iter().enumerate() {
-        let LineEvent::Op {
+        let RecordedEvent::Op {
             t0, last: reply, ..
         } = &line.event
         else {
@@ -59,21 +59,21 @@ pub fn select(recording: &[RecordedLine]) -> BTreeSet<usize> {
 
 /// Returns the time range of a cluster failover, from before the request until all nodes know the
 /// result. Its phases appear only in logs, and some last only a few milliseconds.
-fn cluster_failover(recording: &[RecordedLine]) -> Option<Range<f64>> {
+fn cluster_failover(recording: &[RecordingFileLine]) -> Option<Range<f64>> {
     let start = recording.iter().find(
-        |line| matches!(&line.event, LineEvent::Tx { cmd, .. } if cmd.starts_with("CLUSTER FAILOVER")),
+        |line| matches!(&line.event, RecordedEvent::Tx { cmd, .. } if cmd.starts_with("CLUSTER FAILOVER")),
     )?;
-    let reached = |line: &&RecordedLine| matches!(line.event, LineEvent::Reached { .. });
+    let reached = |line: &&RecordingFileLine| matches!(line.event, RecordedEvent::Reached { .. });
     let end = recording.iter().rfind(reached)?;
     Some(start.t - BEFORE_MS..end.t + AFTER_MS)
 }
 
-fn is_slow(event: &LineEvent) -> bool {
-    matches!(event, LineEvent::Op { lat, red, .. } if *lat > LONG_MS || *red >= 2)
+fn is_slow(event: &RecordedEvent) -> bool {
+    matches!(event, RecordedEvent::Op { lat, red, .. } if *lat > LONG_MS || *red >= 2)
 }
 
-fn kind(line: &RecordedLine) -> RepetitionKey {
-    let LineEvent::Op {
+fn kind(line: &RecordingFileLine) -> RepetitionKey {
+    let RecordedEvent::Op {
         cmd,
         start,
         last,

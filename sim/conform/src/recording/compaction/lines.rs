@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::ChangeIntervals;
-use crate::recording::{LineEvent, ProxyDirection, RecordedLine};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine};
 
 /// Prefixes of log lines about RDB files and server startup. The model's servers have neither files
 /// nor modules.
@@ -26,61 +26,61 @@ const IGNORED_LOG_PREFIXES: [&str; 14] = [
 
 /// Returns whether a line is kept unconditionally. Commands and repetitive lines are sampled
 /// instead. Logs before the script starts describe only startup and the initial sync.
-pub(crate) fn is_always_kept(line: &RecordedLine, before_the_script: bool) -> bool {
+pub(crate) fn is_always_kept(line: &RecordingFileLine, before_the_script: bool) -> bool {
     match &line.event {
-        LineEvent::Info { d } => !d.is_empty(),
+        RecordedEvent::Info { d } => !d.is_empty(),
         // Later log lines name a Sentinel by this ID.
-        LineEvent::Log { line } if before_the_script => line.starts_with("Sentinel ID"),
-        LineEvent::Log { line } => !IGNORED_LOG_PREFIXES
+        RecordedEvent::Log { line } if before_the_script => line.starts_with("Sentinel ID"),
+        RecordedEvent::Log { line } => !IGNORED_LOG_PREFIXES
             .iter()
             .any(|start| line.starts_with(start)),
-        LineEvent::Px { dir, data, .. } | LineEvent::PxFwd { dir, data, .. } => {
+        RecordedEvent::Px { dir, data, .. } | RecordedEvent::PxFwd { dir, data, .. } => {
             !is_stream(*dir, data)
         }
-        LineEvent::Op { .. }
-        | LineEvent::Redirect { .. }
-        | LineEvent::Fallback { .. }
-        | LineEvent::InfoErr { .. }
-        | LineEvent::Sentinel { .. }
-        | LineEvent::Slowlog {}
-        | LineEvent::Dropped { .. } => false,
-        LineEvent::Meta { .. }
-        | LineEvent::Config { .. }
-        | LineEvent::Sentinels { .. }
-        | LineEvent::Lost { .. }
-        | LineEvent::Exited { .. }
-        | LineEvent::Lib { .. }
-        | LineEvent::Error {}
-        | LineEvent::Event {}
-        | LineEvent::Node { .. }
-        | LineEvent::Nodes { .. }
-        | LineEvent::ClusterInfo { .. }
-        | LineEvent::Slots { .. }
-        | LineEvent::Shards { .. }
-        | LineEvent::Start { .. }
-        | LineEvent::Paired
-        | LineEvent::Mark { .. }
-        | LineEvent::Reached { .. }
-        | LineEvent::NotReached { .. }
-        | LineEvent::Signal { .. }
-        | LineEvent::End { .. }
-        | LineEvent::Connect { .. }
-        | LineEvent::Tx { .. }
-        | LineEvent::Rx { .. }
-        | LineEvent::Close { .. }
-        | LineEvent::Probe { .. }
-        | LineEvent::Push { .. }
-        | LineEvent::ClosedByServer { .. }
-        | LineEvent::PxAccept { .. }
-        | LineEvent::PxDelay { .. }
-        | LineEvent::PxHold { .. }
-        | LineEvent::PxRelease { .. }
-        | LineEvent::PxCut { .. }
-        | LineEvent::PxReject { .. }
-        | LineEvent::PxRefuse
-        | LineEvent::PxListen
-        | LineEvent::PxClose { .. }
-        | LineEvent::PxTargetError { .. } => true,
+        RecordedEvent::Op { .. }
+        | RecordedEvent::Redirect { .. }
+        | RecordedEvent::Fallback { .. }
+        | RecordedEvent::InfoErr { .. }
+        | RecordedEvent::Sentinel { .. }
+        | RecordedEvent::Slowlog {}
+        | RecordedEvent::Dropped { .. } => false,
+        RecordedEvent::Meta { .. }
+        | RecordedEvent::Config { .. }
+        | RecordedEvent::Sentinels { .. }
+        | RecordedEvent::Lost { .. }
+        | RecordedEvent::Exited { .. }
+        | RecordedEvent::Lib { .. }
+        | RecordedEvent::Error {}
+        | RecordedEvent::Event {}
+        | RecordedEvent::Node { .. }
+        | RecordedEvent::Nodes { .. }
+        | RecordedEvent::ClusterInfo { .. }
+        | RecordedEvent::Slots { .. }
+        | RecordedEvent::Shards { .. }
+        | RecordedEvent::Start { .. }
+        | RecordedEvent::Paired
+        | RecordedEvent::Mark { .. }
+        | RecordedEvent::Reached { .. }
+        | RecordedEvent::NotReached { .. }
+        | RecordedEvent::Signal { .. }
+        | RecordedEvent::End { .. }
+        | RecordedEvent::Connect { .. }
+        | RecordedEvent::Tx { .. }
+        | RecordedEvent::Rx { .. }
+        | RecordedEvent::Close { .. }
+        | RecordedEvent::Probe { .. }
+        | RecordedEvent::Push { .. }
+        | RecordedEvent::ClosedByServer { .. }
+        | RecordedEvent::PxAccept { .. }
+        | RecordedEvent::PxDelay { .. }
+        | RecordedEvent::PxHold { .. }
+        | RecordedEvent::PxRelease { .. }
+        | RecordedEvent::PxCut { .. }
+        | RecordedEvent::PxReject { .. }
+        | RecordedEvent::PxRefuse
+        | RecordedEvent::PxListen
+        | RecordedEvent::PxClose { .. }
+        | RecordedEvent::PxTargetError { .. } => true,
     }
 }
 
@@ -92,7 +92,7 @@ fn is_stream(dir: ProxyDirection, data: &str) -> bool {
 }
 
 /// Returns the index of the first repetitive line of each kind in each interval.
-pub(crate) fn first_of_repeated(recording: &[RecordedLine]) -> Vec<usize> {
+pub(crate) fn first_of_repeated(recording: &[RecordingFileLine]) -> Vec<usize> {
     let intervals = ChangeIntervals::of(&super::changes(recording));
     let mut first = BTreeMap::new();
     for (index, line) in recording.iter().enumerate() {
@@ -105,12 +105,12 @@ pub(crate) fn first_of_repeated(recording: &[RecordedLine]) -> Vec<usize> {
 }
 
 /// Returns the key under which a line counts as a repetition, if it is of a repetitive kind.
-fn repetition_key(event: &LineEvent) -> Option<String> {
-    if let LineEvent::Fallback { err, frm, to } = event {
+fn repetition_key(event: &RecordedEvent) -> Option<String> {
+    if let RecordedEvent::Fallback { err, frm, to } = event {
         Some(format!("{frm} {to} {err}"))
-    } else if let LineEvent::InfoErr { err } = event {
+    } else if let RecordedEvent::InfoErr { err } = event {
         Some(err.clone())
-    } else if let LineEvent::Redirect { node, to } = event {
+    } else if let RecordedEvent::Redirect { node, to } = event {
         Some(format!("{node} {to}"))
     } else {
         None
@@ -118,7 +118,7 @@ fn repetition_key(event: &LineEvent) -> Option<String> {
 }
 
 /// Returns whether a line reports a server state change or a script step.
-pub(crate) fn is_change(line: &RecordedLine) -> bool {
+pub(crate) fn is_change(line: &RecordingFileLine) -> bool {
     const STATE: [&str; 3] = ["role", "master_failover_state", "master_link_status"];
     const MILESTONES: [&str; 5] = [
         "Failover election won",
@@ -128,29 +128,29 @@ pub(crate) fn is_change(line: &RecordedLine) -> bool {
         "Setting secondary replication ID",
     ];
     let event = &line.event;
-    if let LineEvent::Info { d } = event {
+    if let RecordedEvent::Info { d } = event {
         return STATE.iter().any(|field| d.contains_key(*field));
     }
-    if let LineEvent::Log { line } = event {
+    if let RecordedEvent::Log { line } = event {
         return MILESTONES.iter().any(|start| line.starts_with(start));
     }
-    (line.who == "admin" && matches!(event, LineEvent::Tx { .. }))
+    (line.who == "admin" && matches!(event, RecordedEvent::Tx { .. }))
         || matches!(
             event,
-            LineEvent::Mark { .. }
-                | LineEvent::Reached { .. }
-                | LineEvent::Signal { .. }
-                | LineEvent::PxDelay { .. }
-                | LineEvent::PxHold { .. }
-                | LineEvent::PxRelease { .. }
-                | LineEvent::PxCut { .. }
-                | LineEvent::PxRefuse
-                | LineEvent::PxListen
+            RecordedEvent::Mark { .. }
+                | RecordedEvent::Reached { .. }
+                | RecordedEvent::Signal { .. }
+                | RecordedEvent::PxDelay { .. }
+                | RecordedEvent::PxHold { .. }
+                | RecordedEvent::PxRelease { .. }
+                | RecordedEvent::PxCut { .. }
+                | RecordedEvent::PxRefuse
+                | RecordedEvent::PxListen
         )
 }
 
 /// Returns the event's `ev` tag.
-pub fn name(event: &LineEvent) -> String {
+pub fn name(event: &RecordedEvent) -> String {
     let fields = serde_json::to_value(event).unwrap_or_default();
     fields["ev"].as_str().unwrap_or_default().to_owned()
 }

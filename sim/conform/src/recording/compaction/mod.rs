@@ -8,7 +8,7 @@ mod lines;
 
 use std::collections::BTreeMap;
 
-use super::{LineEvent, RecordedLine};
+use super::{RecordedEvent, RecordingFileLine};
 
 /// A repeated line is kept again after this many milliseconds.
 const PERIOD_MS: f64 = 2_000.0;
@@ -18,13 +18,13 @@ const SAME_CHANGE_MS: f64 = 20.0;
 
 /// Drops repetitive lines, and adds a `dropped` line that counts them. A recording that already has
 /// such a line is returned unchanged.
-pub fn compact(recording: &[RecordedLine]) -> Vec<RecordedLine> {
-    if (recording.iter()).any(|line| matches!(line.event, LineEvent::Dropped { .. })) {
+pub fn compact(recording: &[RecordingFileLine]) -> Vec<RecordingFileLine> {
+    if (recording.iter()).any(|line| matches!(line.event, RecordedEvent::Dropped { .. })) {
         return recording.to_vec();
     }
     let kept = select_lines(recording);
     let mut dropped: BTreeMap<String, u64> = BTreeMap::new();
-    let mut short: Vec<RecordedLine> = Vec::new();
+    let mut short: Vec<RecordingFileLine> = Vec::new();
     for (line, kept) in recording.iter().zip(kept) {
         if kept {
             short.push(line.clone());
@@ -32,20 +32,20 @@ pub fn compact(recording: &[RecordedLine]) -> Vec<RecordedLine> {
             *dropped.entry(lines::name(&line.event)).or_default() += 1;
         }
     }
-    let end = (short.iter()).position(|line| matches!(line.event, LineEvent::End { .. }));
+    let end = (short.iter()).position(|line| matches!(line.event, RecordedEvent::End { .. }));
     let at = end.unwrap_or(short.len());
     if !dropped.is_empty() {
         let t = short.get(at).or(short.last()).map_or(0.0, |line| line.t);
         let who = "lab".to_owned();
-        let event = LineEvent::Dropped { lines: dropped };
-        short.insert(at, RecordedLine { t, who, event });
+        let event = RecordedEvent::Dropped { lines: dropped };
+        short.insert(at, RecordingFileLine { t, who, event });
     }
     short
 }
 
 /// Returns, for each line, whether to keep it.
-fn select_lines(recording: &[RecordedLine]) -> Vec<bool> {
-    let paired = (recording.iter()).position(|line| line.event == LineEvent::Paired);
+fn select_lines(recording: &[RecordingFileLine]) -> Vec<bool> {
+    let paired = (recording.iter()).position(|line| line.event == RecordedEvent::Paired);
     let mut kept: Vec<bool> = (recording.iter().enumerate())
         .map(|(index, line)| {
             lines::is_always_kept(line, paired.is_some_and(|paired| index < paired))
@@ -61,7 +61,7 @@ fn select_lines(recording: &[RecordedLine]) -> Vec<bool> {
 }
 
 /// Returns the times of all server state changes and script steps, in order.
-fn changes(recording: &[RecordedLine]) -> Vec<f64> {
+fn changes(recording: &[RecordingFileLine]) -> Vec<f64> {
     let changing = recording.iter().filter(|line| lines::is_change(line));
     changing.map(|line| line.t).collect()
 }

@@ -6,7 +6,7 @@ use super::*;
 use crate::parse;
 
 /// Returns a recording of two identical clients over three seconds, with a failover.
-fn recording() -> Vec<RecordedLine> {
+fn recording() -> Vec<RecordingFileLine> {
     let mut text = vec![
         r#"{"t":0.0,"who":"lab","ev":"meta","label":"8.1.8","version":"v=8.1.8","scenario":"S1","variant":"to","n":1}"#.to_owned(),
         r#"{"t":1.0,"who":"A","ev":"log","line":"Connection with replica lost."}"#.to_owned(),
@@ -40,9 +40,9 @@ fn op(who: &str, t0: f64, lat: f64, red: u32) -> String {
     )
 }
 
-fn ops(recording: &[RecordedLine]) -> Vec<(&str, f64)> {
+fn ops(recording: &[RecordingFileLine]) -> Vec<(&str, f64)> {
     let told = recording.iter().filter_map(|line| match &line.event {
-        LineEvent::Op { t0, .. } => Some((line.who.as_str(), *t0)),
+        RecordedEvent::Op { t0, .. } => Some((line.who.as_str(), *t0)),
         _ => None,
     });
     told.collect()
@@ -68,7 +68,7 @@ fn one_of_similar_commands_is_kept_in_each_interval() {
 #[test]
 fn dropped_lines_are_counted() {
     let (long, short) = (recording(), compact(&recording()));
-    let LineEvent::Dropped { lines } = &short[short.len() - 2].event else {
+    let RecordedEvent::Dropped { lines } = &short[short.len() - 2].event else {
         panic!("no count before the end");
     };
     let told: Vec<(&str, u64)> = lines.iter().map(|(ev, n)| (ev.as_str(), *n)).collect();
@@ -77,7 +77,7 @@ fn dropped_lines_are_counted() {
     assert_eq!(long.len() as u64, short.len() as u64 - 1 + dropped);
     assert!(matches!(
         short.last().map(|l| &l.event),
-        Some(LineEvent::End { .. })
+        Some(RecordedEvent::End { .. })
     ));
 }
 
@@ -86,7 +86,7 @@ fn dropped_lines_are_counted() {
 fn nothing_is_changed() {
     let long = recording();
     for line in compact(&long) {
-        assert!(matches!(line.event, LineEvent::Dropped { .. }) || long.contains(&line));
+        assert!(matches!(line.event, RecordedEvent::Dropped { .. }) || long.contains(&line));
     }
 }
 
@@ -94,7 +94,7 @@ fn nothing_is_changed() {
 fn replicated_writes_are_dropped_and_control_traffic_is_kept() {
     let short = compact(&recording());
     let said = short.iter().filter_map(|line| match &line.event {
-        LineEvent::Px { data, .. } => Some(data.as_str()),
+        RecordedEvent::Px { data, .. } => Some(data.as_str()),
         _ => None,
     });
     assert_eq!(
@@ -115,7 +115,7 @@ fn every_command_of_a_cluster_failover_is_kept() {
     let mut long = recording();
     let line = |t: f64, rest: &str| {
         let text = format!("{{\"t\":{t},{rest}}}");
-        serde_json::from_str::<RecordedLine>(&text).expect("a line")
+        serde_json::from_str::<RecordingFileLine>(&text).expect("a line")
     };
     long.push(line(
         1000.0,
@@ -126,7 +126,7 @@ fn every_command_of_a_cluster_failover_is_kept() {
         r#""who":"lab","ev":"reached","node":"A","what":"A replica""#,
     ));
     long.sort_by(|a, b| a.t.total_cmp(&b.t));
-    let around = |recording: &[RecordedLine]| {
+    let around = |recording: &[RecordingFileLine]| {
         let told = ops(recording).into_iter();
         let around = told.filter(|(_, t0)| (980.0..1170.0).contains(t0));
         around

@@ -5,7 +5,7 @@ use serde_json::error::Category;
 use serde_json::{Map, Value};
 
 use super::error::RecordingError;
-use super::{LineEvent, RecordedLine};
+use super::{RecordedEvent, RecordingFileLine};
 
 /// Milliseconds by which a line may precede an earlier line. Lines from several sources are merged
 /// by time, and some sources round.
@@ -74,7 +74,7 @@ const EVENTS: [&str; 48] = [
 /// # Errors
 /// Fails if the text is not a recording, is truncated, is longer than an hour or has an invalid
 /// line.
-pub fn parse(text: &str) -> Result<Vec<RecordedLine>, RecordingError> {
+pub fn parse(text: &str) -> Result<Vec<RecordingFileLine>, RecordingError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut numbered = (text.lines().enumerate())
         .filter(|(_, line)| !line.trim().is_empty())
@@ -110,26 +110,26 @@ pub fn parse(text: &str) -> Result<Vec<RecordedLine>, RecordingError> {
 }
 
 /// Returns a `config` line if `meta` holds the cluster's node timeout (`nt`).
-fn config_from_meta(meta: &str) -> Option<RecordedLine> {
+fn config_from_meta(meta: &str) -> Option<RecordingFileLine> {
     let meta: Value = serde_json::from_str(meta).ok()?;
     let node_timeout = u32::try_from(meta["nt"].as_u64()?).ok()?;
-    Some(RecordedLine {
+    Some(RecordingFileLine {
         t: 0.0,
         who: "lab".to_owned(),
-        event: LineEvent::Config { node_timeout },
+        event: RecordedEvent::Config { node_timeout },
     })
 }
 
 /// Returns a `sentinels` line if `meta` holds the Sentinels' settings.
-fn sentinels_from_meta(meta: &str) -> Option<RecordedLine> {
+fn sentinels_from_meta(meta: &str) -> Option<RecordingFileLine> {
     let mut meta: Map<String, Value> = serde_json::from_str(meta).ok()?;
     meta.insert("ev".to_owned(), "sentinels".into());
     meta.insert("t".to_owned(), 0.into());
     deserialize(&meta).ok()
 }
 
-fn is_end(line: &RecordedLine) -> bool {
-    matches!(line.event, LineEvent::End { .. })
+fn is_end(line: &RecordingFileLine) -> bool {
+    matches!(line.event, RecordedEvent::End { .. })
 }
 
 fn truncated(latest: f64, how: &str) -> RecordingError {
@@ -141,11 +141,15 @@ fn truncated(latest: f64, how: &str) -> RecordingError {
 
 /// Parses the first line, which must be `meta`. If the file is of another known kind, the error
 /// says which.
-fn parse_first_line(text: &str, index: usize, first: &str) -> Result<RecordedLine, RecordingError> {
+fn parse_first_line(
+    text: &str,
+    index: usize,
+    first: &str,
+) -> Result<RecordingFileLine, RecordingError> {
     let expected = "a recording, whose first line is an object with \"ev\": \"meta\"";
     let read = parse_line(index, first);
     if let Ok(line) = &read
-        && matches!(line.event, LineEvent::Meta { .. })
+        && matches!(line.event, RecordedEvent::Meta { .. })
     {
         return read;
     }
@@ -205,7 +209,7 @@ fn is_truncated(text: &str) -> bool {
 }
 
 /// Makes a line's times relative to `origin`. Times below `origin` are relative already.
-fn rebase_times(origin: f64, line: &mut RecordedLine) {
+fn rebase_times(origin: f64, line: &mut RecordingFileLine) {
     for at in line.timestamps() {
         if *at >= origin {
             *at -= origin;
@@ -213,7 +217,7 @@ fn rebase_times(origin: f64, line: &mut RecordedLine) {
     }
 }
 
-fn check_length(index: usize, line: &mut RecordedLine) -> Result<(), RecordingError> {
+fn check_length(index: usize, line: &mut RecordingFileLine) -> Result<(), RecordingError> {
     let took = line.latency();
     let instants = line.timestamps();
     let latest = instants
@@ -242,23 +246,23 @@ fn check_time(index: usize, t: f64, latest: f64) -> Result<(), RecordingError> {
 
 fn check_once(
     index: usize,
-    event: &LineEvent,
-    before: &[RecordedLine],
+    event: &RecordedEvent,
+    before: &[RecordingFileLine],
 ) -> Result<(), RecordingError> {
     let second = |what: &str| {
         let found = format!("a second \"{what}\" line");
         RecordingError::at(index, found, "one recording per file")
     };
-    if matches!(event, LineEvent::Meta { .. }) {
+    if matches!(event, RecordedEvent::Meta { .. }) {
         return Err(second("meta"));
     }
-    if matches!(event, LineEvent::End { .. }) && before.iter().any(is_end) {
+    if matches!(event, RecordedEvent::End { .. }) && before.iter().any(is_end) {
         return Err(second("end"));
     }
     Ok(())
 }
 
-fn parse_line(index: usize, text: &str) -> Result<RecordedLine, RecordingError> {
+fn parse_line(index: usize, text: &str) -> Result<RecordingFileLine, RecordingError> {
     let wrong = |found: String, expected: String| RecordingError::at(index, found, expected);
     let value: Value = serde_json::from_str(text).map_err(|error| {
         let why = reword_serde_error(&error.to_string());
@@ -282,7 +286,7 @@ fn parse_line(index: usize, text: &str) -> Result<RecordedLine, RecordingError> 
 }
 
 /// Deserializes a line. `ev` must be a string, although serde would accept a variant's index.
-fn deserialize(fields: &Map<String, Value>) -> Result<RecordedLine, String> {
+fn deserialize(fields: &Map<String, Value>) -> Result<RecordingFileLine, String> {
     if fields.get("ev").is_some_and(|event| !event.is_string()) {
         return Err("an event without a name".to_owned());
     }

@@ -27,10 +27,13 @@ fn assert_says(text: &str, words: &[&str]) {
 fn a_recording_is_read_line_by_line() {
     let lines = parse(&recording(&[PAIRED, ""])).expect("a recording");
     assert_eq!(lines.len(), 3);
-    assert!(matches!(&lines[0].event, LineEvent::Meta { label, n: 1, .. } if label == "8.1.8"));
-    assert_eq!((lines[1].t, &lines[1].event), (100.0, &LineEvent::Paired));
+    assert!(matches!(&lines[0].event, RecordedEvent::Meta { label, n: 1, .. } if label == "8.1.8"));
+    assert_eq!(
+        (lines[1].t, &lines[1].event),
+        (100.0, &RecordedEvent::Paired)
+    );
     assert!(
-        matches!(lines[2].event, LineEvent::End { loop_maxlag_ms } if (7.2..7.4).contains(&loop_maxlag_ms))
+        matches!(lines[2].event, RecordedEvent::End { loop_maxlag_ms } if (7.2..7.4).contains(&loop_maxlag_ms))
     );
 }
 
@@ -40,7 +43,7 @@ fn times_are_counted_from_the_first_line_whatever_the_clock() {
     let plain = recording(&[PAIRED, OP]);
     let mut unix = String::new();
     for line in plain.lines() {
-        let mut line: RecordedLine = serde_json::from_str(line).expect("a line");
+        let mut line: RecordingFileLine = serde_json::from_str(line).expect("a line");
         for at in line.timestamps() {
             *at += 1_760_000_000_000.0;
         }
@@ -125,7 +128,7 @@ fn an_unknown_event_gets_a_suggestion() {
 #[test]
 fn every_event_is_known_by_name() {
     let unknown = r#"{"t":1.0,"who":"PA","ev":"?"}"#;
-    let error = serde_json::from_str::<RecordedLine>(unknown).expect_err("unknown");
+    let error = serde_json::from_str::<RecordingFileLine>(unknown).expect_err("unknown");
     let error = error.to_string();
     let (_, names) = error.split_once("expected one of ").expect("names");
     let mut names: Vec<&str> = names.split('`').skip(1).step_by(2).collect();

@@ -6,7 +6,7 @@ use rebound_sim::valkey::{NodeId, Persistence};
 use super::{GETACK, ProcessStop};
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{openers, proxy_chunks};
-use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
 
 /// The inferred timing of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub(crate) fn cron_second(late: Duration) -> Duration {
 }
 
 pub(super) fn cron_timing(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
     role_change: Time,
@@ -64,7 +64,7 @@ pub(super) fn cron_timing(
             }
         }
         for line in servers.proxy_lines(recording, primary) {
-            if let LineEvent::PxAccept { link, .. } = &line.event
+            if let RecordedEvent::PxAccept { link, .. } = &line.event
                 && openers.get(link) == Some(&of)
             {
                 dials.push(instant(line.t));
@@ -107,7 +107,7 @@ pub(super) fn cron_timing(
 }
 
 /// Returns the time at which the server's first process was killed.
-fn killed_at(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Time {
+fn killed_at(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Time {
     let killed = recording.iter().find(|line| {
         let target = line.signal_target("SIGKILL");
         target.and_then(|node| servers.node(node)) == Some(of)
@@ -115,12 +115,12 @@ fn killed_at(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Tim
     killed.map_or(Time::NEVER, |line| instant(line.t))
 }
 
-fn persistence(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Persistence {
+fn persistence(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Persistence {
     let died = killed_at(recording, servers, of);
     let loaded = recording.iter().any(|line| {
         let of_later = servers.node(&line.who) == Some(of) && instant(line.t) > died;
         of_later
-            && matches!(&line.event, LineEvent::Log { line } if line.starts_with("DB loaded from"))
+            && matches!(&line.event, RecordedEvent::Log { line } if line.starts_with("DB loaded from"))
     });
     if loaded {
         Persistence::LastSync
@@ -174,7 +174,7 @@ fn align_tick(tick: Time, again: Time) -> Time {
 }
 
 pub(super) fn getack_times(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
 ) -> Vec<Time> {

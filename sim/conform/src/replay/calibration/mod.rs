@@ -10,7 +10,7 @@ use rebound_sim::valkey::NodeId;
 
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{ProxyChunk, proxy_chunks};
-use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant};
+use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, instant};
 use clocks::{cron_timing, getack_times};
 
 pub(super) use clocks::{CronTiming, cron_second};
@@ -27,7 +27,7 @@ pub struct ProxyTiming {
 
 /// A change in a proxy's delay, inferred from bytes that it forwarded late.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InferredDelay {
+pub struct InferredProxyDelay {
     pub at: Time,
     /// The server behind the proxy.
     pub node: NodeId,
@@ -38,7 +38,7 @@ pub struct InferredDelay {
 
 /// A change in whether a proxy resets connections as soon as they are established.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct RejectionChange {
+pub struct ProxyRejectionChange {
     pub at: Time,
     /// The server behind the proxy.
     pub node: NodeId,
@@ -47,15 +47,15 @@ pub struct RejectionChange {
 
 /// The properties of the recording machine that a replay reproduces.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Calibration {
+pub struct RecordingCalibration {
     /// Indexed by node.
     pub clocks: Vec<CronTiming>,
     /// Indexed by the node behind the proxy.
     pub paths: Vec<ProxyTiming>,
     /// Delays that no `px_delay` line states.
-    pub delays: Vec<InferredDelay>,
+    pub delays: Vec<InferredProxyDelay>,
     /// The periods in which proxies reset connections. The recording has only the single resets.
-    pub rejections: Vec<RejectionChange>,
+    pub rejections: Vec<ProxyRejectionChange>,
     /// Each `REPLCONF GETACK` that no recorded `WAIT` explains, with the primary that sent it.
     pub asked: Vec<(Time, NodeId)>,
     /// The periods in which servers loaded a snapshot, by their logs. With a small dataset, a
@@ -67,27 +67,28 @@ pub struct Calibration {
 
 const GETACK: &str = "GETACK";
 
-impl Calibration {
+impl RecordingCalibration {
     /// Calibrates from a recording whose first role change was requested at `role_change`.
     pub fn of(
-        recording: &[RecordedLine],
+        recording: &[RecordingFileLine],
         servers: &NodeTable,
         role_change: Time,
         stops: &[ProcessStop],
-    ) -> Calibration {
+    ) -> RecordingCalibration {
         let nodes: Vec<NodeId> = servers.nodes().map(|(id, _)| id).collect();
         let paths = nodes.iter().map(|of| proxy_timing(recording, servers, *of));
         let clocks = nodes
             .iter()
             .map(|of| cron_timing(recording, servers, *of, role_change, stops));
-        let is_stated = |line: &RecordedLine| matches!(line.event, LineEvent::PxDelay { .. });
+        let is_stated =
+            |line: &RecordingFileLine| matches!(line.event, RecordedEvent::PxDelay { .. });
         let mut delays = Vec::new();
         if !recording.iter().any(is_stated) {
             for of in &nodes {
                 delays.extend(infer_delays(recording, servers, *of));
             }
         }
-        Calibration {
+        RecordingCalibration {
             clocks: clocks.collect(),
             paths: paths.collect(),
             delays,
@@ -113,7 +114,7 @@ pub struct ProcessStop {
     pub to: Time,
 }
 
-fn proxy_timing(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> ProxyTiming {
+fn proxy_timing(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> ProxyTiming {
     let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, servers, of).collect();
     let latency = half_round_trip(&chunks).unwrap_or(Duration::micros(300));
     ProxyTiming {
@@ -141,13 +142,13 @@ fn is_early(chunks: &[ProxyChunk<'_>]) -> bool {
 }
 
 fn unexplained_getacks(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
 ) -> Vec<(Time, NodeId)> {
-    let waits = recording
-        .iter()
-        .filter(|line| matches!(&line.event, LineEvent::Tx { cmd, .. } if cmd.starts_with("WAIT")));
+    let waits = recording.iter().filter(
+        |line| matches!(&line.event, RecordedEvent::Tx { cmd, .. } if cmd.starts_with("WAIT")),
+    );
     let waits = waits.map(|line| instant(line.t));
     let waits: Vec<Time> = waits.collect();
     let asked = getack_times(recording, servers, of).into_iter();
@@ -158,11 +159,12 @@ fn unexplained_getacks(
     unexplained.map(|asked| (asked, of)).collect()
 }
 
-fn loading(recording: &[RecordedLine], servers: &NodeTable) -> Vec<(NodeId, Time, Time)> {
+fn loading(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<(NodeId, Time, Time)> {
     let mut all = Vec::new();
     let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
     for line in recording {
-        if let (Some(node), LineEvent::Log { line: text }) = (servers.node(&line.who), &line.event)
+        if let (Some(node), RecordedEvent::Log { line: text }) =
+            (servers.node(&line.who), &line.event)
         {
             // From 9.0 on, a thread downloads the snapshot while the server keeps serving.
             if text.starts_with("Full resync from") || text.contains("detected RDB download") {
@@ -196,13 +198,13 @@ fn half_round_trip(chunks: &[ProxyChunk<'_>]) -> Option<Duration> {
 }
 
 /// Returns the periods in which a proxy held data.
-fn holds(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
+fn holds(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
     let mut holds = Vec::new();
     let mut since = None;
     for line in servers.proxy_lines(recording, of) {
         match (&line.event, since) {
-            (LineEvent::PxHold { .. }, None) => since = Some(instant(line.t)),
-            (LineEvent::PxRelease { .. }, Some(from)) => {
+            (RecordedEvent::PxHold { .. }, None) => since = Some(instant(line.t)),
+            (RecordedEvent::PxRelease { .. }, Some(from)) => {
                 holds.push((from, instant(line.t)));
                 since = None;
             }
@@ -215,7 +217,11 @@ fn holds(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<(Ti
 
 /// Infers a proxy's delays from the bytes that it forwarded late outside of holds. The delay is
 /// taken to be their median, and to change halfway between a late chunk and a prompt one.
-fn infer_delays(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<InferredDelay> {
+fn infer_delays(
+    recording: &[RecordingFileLine],
+    servers: &NodeTable,
+    of: NodeId,
+) -> Vec<InferredProxyDelay> {
     let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, servers, of).collect();
     let holds = holds(recording, servers, of);
     let mut delays = Vec::new();
@@ -233,7 +239,7 @@ fn infer_delays(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> 
                 let at = last.map_or(Time::ZERO, |last: Time| {
                     last + Duration(came.since(last).0 / 2)
                 });
-                delays.push(InferredDelay {
+                delays.push(InferredProxyDelay {
                     at,
                     node: of,
                     way,
@@ -248,17 +254,26 @@ fn infer_delays(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> 
 
 /// Infers the periods in which a proxy reset connections. Each boundary lies halfway between a
 /// connection that it reset and one that it accepted.
-fn rejections(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<RejectionChange> {
+fn rejections(
+    recording: &[RecordingFileLine],
+    servers: &NodeTable,
+    of: NodeId,
+) -> Vec<ProxyRejectionChange> {
     let mut rejections = Vec::new();
     let (mut before, mut last) = (false, Time::ZERO);
     for line in servers.proxy_lines(recording, of) {
-        let rejects = matches!(line.event, LineEvent::PxReject { .. });
-        if !rejects && !matches!(line.event, LineEvent::PxAccept { .. } | LineEvent::PxListen) {
+        let rejects = matches!(line.event, RecordedEvent::PxReject { .. });
+        if !rejects
+            && !matches!(
+                line.event,
+                RecordedEvent::PxAccept { .. } | RecordedEvent::PxListen
+            )
+        {
             continue;
         }
         let at = instant(line.t);
         if rejects != before {
-            rejections.push(RejectionChange {
+            rejections.push(ProxyRejectionChange {
                 at: last + Duration(at.since(last).0 / 2),
                 node: of,
                 begins: rejects,
@@ -304,7 +319,7 @@ fn forward_gaps(
     gaps
 }
 
-fn sync_delay(recording: &[RecordedLine], servers: &NodeTable) -> Duration {
+fn sync_delay(recording: &[RecordingFileLine], servers: &NodeTable) -> Duration {
     for (of, _) in servers.nodes() {
         let mut asked = None;
         for s in proxy_chunks(recording, servers, of) {
@@ -330,7 +345,7 @@ mod tests {
     use super::*;
     use crate::recording::traffic::openers;
 
-    fn lines(text: &str) -> Vec<RecordedLine> {
+    fn lines(text: &str) -> Vec<RecordingFileLine> {
         let parse = |line| serde_json::from_str(line).expect("a line");
         text.lines().map(parse).collect()
     }
@@ -369,16 +384,16 @@ mod tests {
 {"t":1050,"who":"PB","ev":"px_fwd","link":1,"dir":"c2s","n":34,"data":"*3"}"#,
         );
         let servers = NodeTable::of(&recording).expect("two servers");
-        let calibration = Calibration::of(&recording, &servers, Time::ZERO, &[]);
+        let calibration = RecordingCalibration::of(&recording, &servers, Time::ZERO, &[]);
         let (at, way) = (Time(7_000_000), ProxyDirection::C2s);
         let node = NodeId(1);
-        let there = InferredDelay {
+        let there = InferredProxyDelay {
             at,
             node,
             way,
             by: Duration::millis(150),
         };
-        let back = InferredDelay {
+        let back = InferredProxyDelay {
             at: Time::ZERO,
             way: ProxyDirection::S2c,
             by: Duration::micros(150_600),

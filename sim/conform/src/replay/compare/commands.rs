@@ -5,8 +5,8 @@ use std::fmt::Write;
 
 use rebound_engine::{Duration, Time};
 
-use super::{AlignedRun, CompareContext, ObservationBuilder};
-use crate::agreement::{Observation, not_compared};
+use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use crate::agreement::{ComparedAspect, not_compared};
 use crate::recording::client_group;
 use crate::replay::clients::{RecordedCommand, RedirectReply};
 use crate::replay::playback::CommandReplies;
@@ -36,7 +36,7 @@ impl UnmatchedCommands {
     }
 
     /// Removes the commands that `run` reproduces.
-    pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &AlignedRun) {
+    pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
         let ops = &cx.plan.clients.ops;
         let mut open = std::mem::take(&mut self.open);
         open.retain(|index| !agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
@@ -48,8 +48,8 @@ impl UnmatchedCommands {
     }
 
     /// Returns one observation for each group of clients whose names differ only in a number.
-    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<Observation> {
-        let mut groups: BTreeMap<&str, ObservationBuilder> = BTreeMap::new();
+    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<ComparedAspect> {
+        let mut groups: BTreeMap<&str, ComparedAspectBuilder> = BTreeMap::new();
         let mut unsupported: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
         for (index, op) in cx.plan.clients.ops.iter().enumerate() {
             if let Err(why) = &op.command {
@@ -62,7 +62,7 @@ impl UnmatchedCommands {
             let builder = groups
                 .entry(client_group(&op.who))
                 .or_insert_with_key(|group| {
-                    ObservationBuilder::new(format!(
+                    ComparedAspectBuilder::new(format!(
                         "clients {group}*: redirects and replies of commands"
                     ))
                 });
@@ -81,7 +81,7 @@ impl UnmatchedCommands {
                 );
             }
         }
-        let compared = groups.into_values().map(ObservationBuilder::finish);
+        let compared = groups.into_values().map(ComparedAspectBuilder::finish);
         let unsupported = unsupported.into_iter().map(|(group, (count, why))| {
             not_compared(format!("clients {group}*: {count} commands"), why)
         });
@@ -91,7 +91,7 @@ impl UnmatchedCommands {
 
 fn agrees(
     cx: &CompareContext<'_>,
-    run: &AlignedRun,
+    run: &TimeAlignedReplay,
     op: &RecordedCommand,
     model: &CommandReplies,
 ) -> bool {
@@ -127,7 +127,7 @@ fn same_redirects(recorded: &[RedirectReply], model: &[RedirectReply], bounce: b
 
 fn waits_agree(
     cx: &CompareContext<'_>,
-    run: &AlignedRun,
+    run: &TimeAlignedReplay,
     op: &RecordedCommand,
     sent: Time,
     answered: Time,
@@ -159,7 +159,7 @@ fn waits_agree(
 /// recorder to have read it late.
 pub(super) fn reply_came_in_phase(
     cx: &CompareContext<'_>,
-    run: &AlignedRun,
+    run: &TimeAlignedReplay,
     recorded: Time,
     model: Time,
 ) -> bool {

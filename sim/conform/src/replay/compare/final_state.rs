@@ -4,9 +4,9 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, ReplId};
 
-use super::{AlignedRun, CompareContext, ObservationBuilder, operator, states};
-use crate::agreement::Observation;
-use crate::recording::LineEvent;
+use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay, operator, states};
+use crate::agreement::ComparedAspect;
+use crate::recording::RecordedEvent;
 use crate::replay::script::ScriptAction;
 
 /// Offsets are compared only if no client command was active this shortly before they were read.
@@ -25,7 +25,7 @@ struct RecordedReplIds {
 fn recorded_ids_of(cx: &CompareContext<'_>, name: &str) -> RecordedReplIds {
     let mut ids = RecordedReplIds::default();
     for line in cx.recording.iter().filter(|line| line.who == name) {
-        let LineEvent::Info { d } = &line.event else {
+        let RecordedEvent::Info { d } = &line.event else {
             continue;
         };
         let field = |name: &str| d.get(name)?.as_str();
@@ -55,11 +55,11 @@ fn name_id<Id: PartialEq + Clone>(ids: &mut Vec<Id>, id: &Id) -> String {
     }
 }
 
-pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let plan = cx.plan;
     let playback = &run.playback;
     let end = plan.script.steps.last().map_or(Time::ZERO, |step| step.at);
-    let mut builder = ObservationBuilder::new("end: roles, links, replication ids, offsets");
+    let mut builder = ComparedAspectBuilder::new("end: roles, links, replication ids, offsets");
     let mut recorded_ids: Vec<String> = Vec::new();
     let mut model_ids: Vec<ReplId> = vec![playback.first_replid];
     for (NodeId(n), member) in plan.servers.nodes() {
@@ -103,7 +103,11 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Obse
 
 /// Compares whether two servers report equal offsets to consecutive `ROLE` commands while no client
 /// writes. Polls are no use here, because they record an offset only when another field changes.
-fn compare_offsets(cx: &CompareContext<'_>, run: &AlignedRun, builder: &mut ObservationBuilder) {
+fn compare_offsets(
+    cx: &CompareContext<'_>,
+    run: &TimeAlignedReplay,
+    builder: &mut ComparedAspectBuilder,
+) {
     let steps = &cx.plan.script.steps;
     let asked = steps.iter().enumerate().filter_map(|(index, step)| {
         let Some(ScriptAction::Command { node, text, .. }) = step.act() else {

@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
-use super::{AlignedRun, CompareContext, ObservationBuilder};
-use crate::agreement::{Observation, not_compared};
+use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use crate::agreement::{ComparedAspect, not_compared};
 use crate::harness::WireEvent;
 use crate::recording::traffic::{self, HandshakeLog, first_word, openers};
-use crate::recording::{LineEvent, RecordedLine};
+use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::replay::replies;
 
-pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
-    let proxied = |line: &RecordedLine| cx.plan.servers.behind_proxy(&line.who).is_some();
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
+    let proxied = |line: &RecordingFileLine| cx.plan.servers.behind_proxy(&line.who).is_some();
     if !cx.recording.iter().any(proxied) {
         let why = "the recording has no proxy between the servers";
         return vec![not_compared("servers: handshakes", why)];
@@ -31,7 +31,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Obse
             if recorded.is_empty() && model.is_empty() {
                 continue;
             }
-            let mut builder = ObservationBuilder::new(format!("{opener} to {name}: handshakes"));
+            let mut builder = ComparedAspectBuilder::new(format!("{opener} to {name}: handshakes"));
             compare_handshakes(&recorded, &model, &mut builder);
             let tries = recorded.len() + count_refused(cx, from, to) + count_rejected(cx, from, to);
             builder.compared += 1;
@@ -50,7 +50,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Obse
 fn compare_handshakes(
     recorded: &[(Time, HandshakeLog)],
     model: &[(Time, HandshakeLog)],
-    builder: &mut ObservationBuilder,
+    builder: &mut ComparedAspectBuilder,
 ) {
     let distinct = |handshakes: &[(Time, HandshakeLog)]| {
         let mut handshakes: Vec<(Time, HandshakeLog)> = handshakes.to_vec();
@@ -87,7 +87,7 @@ fn count_refused(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
     let mut towards = false;
     let mut count = 0;
     for line in cx.recording.iter().filter(|line| line.who == name) {
-        if let LineEvent::Log { line } = &line.event {
+        if let RecordedEvent::Log { line } = &line.event {
             let dials = line.starts_with("Connecting to") || line.starts_with("Reconnecting to");
             if dials {
                 towards = line.ends_with(&port);
@@ -103,7 +103,7 @@ fn count_refused(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
 fn count_rejected(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
     let servers = &cx.plan.servers;
     let rejected = servers.proxy_lines(cx.recording, to).filter(|line| {
-        let LineEvent::PxReject { from: named } = &line.event else {
+        let RecordedEvent::PxReject { from: named } = &line.event else {
             return false;
         };
         servers.opener(named.as_deref(), to) == Some(from)
@@ -120,7 +120,7 @@ fn recorded(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> Vec<(Time, Han
 
 fn modelled(
     cx: &CompareContext<'_>,
-    run: &AlignedRun,
+    run: &TimeAlignedReplay,
     from: NodeId,
     to: NodeId,
 ) -> (Vec<(Time, HandshakeLog)>, usize) {

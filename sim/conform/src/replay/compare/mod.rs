@@ -15,17 +15,19 @@ mod states;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::Behaviour;
 
-use super::calibration::Calibration;
+use super::calibration::RecordingCalibration;
 use super::clients::ReplayClients;
 use super::command_parser::CommandReader;
 use super::milestones::{self, FailoverMilestone};
-use super::playback::{ClientShift, Playback, RedirectPace, ReplayPlan, play};
+use super::playback::{
+    ClientTimeOffset, RecordingPlayback, RedirectResendTiming, ReplayPlan, play,
+};
 use super::script::{ReplayScript, ScriptAction};
-use super::time_map::TimeMap;
-use crate::agreement::{Difference, Observation, difference, observation};
+use super::time_map::RecordingTimeMap;
+use crate::agreement::{ComparedAspect, ModelDifference, difference, observation};
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
-use crate::recording::{LineEvent, RecordedLine, ms};
+use crate::recording::{RecordedEvent, RecordingFileLine, ms};
 
 /// Limit on the replays that calibrate the time map.
 const MAX_PASSES: usize = 3;
@@ -40,39 +42,39 @@ const SHIFTS: [i64; 20] = [
 const MIN_LAG: Duration = Duration::millis(5);
 
 /// One replay, with the mapping from recorded times to its own.
-struct AlignedRun {
-    playback: Playback,
-    time_map: TimeMap,
+struct TimeAlignedReplay {
+    playback: RecordingPlayback,
+    time_map: RecordingTimeMap,
 }
 
 /// A recording together with its baseline replay.
 struct CompareContext<'a> {
-    recording: &'a [RecordedLine],
+    recording: &'a [RecordingFileLine],
     plan: &'a ReplayPlan,
     milestones: Vec<FailoverMilestone>,
     /// True if compaction dropped client commands, so that a key may lack a value in the replay.
     compacted: bool,
     /// The replay without a client shift.
-    run: AlignedRun,
+    run: TimeAlignedReplay,
 }
 
 /// Replays a standalone recording in the model and compares the two.
 pub(crate) fn replay_and_compare(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
-) -> Result<Vec<Observation>, RecordingError> {
+) -> Result<Vec<ComparedAspect>, RecordingError> {
     let plan = read_plan(recording, behaviour)?;
     let begin = plan.script.begin().map_or(Time::ZERO, |(at, _)| at);
     let mut milestones = milestones::recorded(recording, &plan.servers);
     milestones.retain(|milestone| milestone.at >= begin);
-    let mut time_map = TimeMap::default();
-    let mut run = play_aligned(&plan, &milestones, &time_map, ClientShift::default());
+    let mut time_map = RecordingTimeMap::default();
+    let mut run = play_aligned(&plan, &milestones, &time_map, ClientTimeOffset::default());
     for _ in 1..MAX_PASSES {
         if run.time_map.max_distance(&time_map) < Duration::micros(200) {
             break;
         }
         time_map = run.time_map.clone();
-        run = play_aligned(&plan, &milestones, &time_map, ClientShift::default());
+        run = play_aligned(&plan, &milestones, &time_map, ClientTimeOffset::default());
     }
     let time_map = run.time_map.clone();
     let cx = CompareContext {
@@ -83,12 +85,12 @@ pub(crate) fn replay_and_compare(
         run,
     };
     let mut commands = commands::UnmatchedCommands::new(&cx);
-    let mut probes = probes::UnmatchedProbeFacts::new(&cx);
+    let mut probes = probes::UnreproducedProbeReplies::new(&cx);
     commands.remove_matches(&cx, &cx.run);
     probes.remove_matches(&cx, &cx.run);
     let mut servers = compare_servers(&cx, &cx.run);
     for shift in shifts(cx.lag()) {
-        let open = servers.iter().any(Observation::differs);
+        let open = servers.iter().any(ComparedAspect::differs);
         if commands.is_empty() && probes.is_empty() && !open {
             break;
         }
@@ -99,7 +101,7 @@ pub(crate) fn replay_and_compare(
             // The timing of a client's write also affects what happens between the servers.
             let other = compare_servers(&cx, &run);
             for observation in servers.iter_mut().filter(|one| one.differs()) {
-                let same = |other: &&Observation| other.what == observation.what;
+                let same = |other: &&ComparedAspect| other.what == observation.what;
                 if let Some(other) = other.iter().find(same).filter(|other| !other.differs()) {
                     *observation = other.clone();
                 }
@@ -112,7 +114,11 @@ pub(crate) fn replay_and_compare(
 }
 
 /// Returns whether the failover at `role_change` had to wait for the replica to acknowledge writes.
-fn waited_for_sync(recording: &[RecordedLine], servers: &NodeTable, role_change: Time) -> bool {
+fn waited_for_sync(
+    recording: &[RecordingFileLine],
+    servers: &NodeTable,
+    role_change: Time,
+) -> bool {
     let milestones = milestones::recorded(recording, servers);
     let mut after = milestones
         .iter()
@@ -121,15 +127,15 @@ fn waited_for_sync(recording: &[RecordedLine], servers: &NodeTable, role_change:
     matches!(times, (Some(one), Some(next)) if next.at.since(one.at) > Duration::millis(20))
 }
 
-fn has_dropped_commands(line: &RecordedLine) -> bool {
-    let LineEvent::Dropped { lines } = &line.event else {
+fn has_dropped_commands(line: &RecordingFileLine) -> bool {
+    let RecordedEvent::Dropped { lines } = &line.event else {
         return false;
     };
     lines.get("op").is_some_and(|count| *count > 0)
 }
 
 /// Compares everything except the clients.
-fn compare_servers(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+fn compare_servers(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let mut observations = operator::compare_run(cx, run);
     observations.extend(phases::compare_run(cx, run));
     observations.extend(states::compare_run(cx, run));
@@ -139,7 +145,7 @@ fn compare_servers(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation
 }
 
 fn read_plan(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
 ) -> Result<ReplayPlan, RecordingError> {
     let servers = NodeTable::of(recording)?;
@@ -147,7 +153,7 @@ fn read_plan(
     let mut script = ReplayScript::of(recording, &servers, &mut reader)?;
     let clients = ReplayClients::of(recording, &servers, &mut reader)?;
     let role_change = first_role_change(recording, &script);
-    let calibration = Calibration::of(recording, &servers, role_change, &script.stops());
+    let calibration = RecordingCalibration::of(recording, &servers, role_change, &script.stops());
     script.delay(&calibration.delays);
     script.reject(&calibration.rejections);
     script.ask_for_acknowledgements(&calibration.asked, &mut reader);
@@ -167,7 +173,7 @@ fn read_plan(
 }
 
 /// Returns the time of the first successful `FAILOVER` or `REPLICAOF` after the initial sync.
-fn first_role_change(recording: &[RecordedLine], script: &ReplayScript) -> Time {
+fn first_role_change(recording: &[RecordingFileLine], script: &ReplayScript) -> Time {
     let begin = script.begin().map_or(0, |(_, index)| index);
     let mut steps = script.steps[begin..].iter();
     let moved = steps.find(|step| match step.act() {
@@ -184,9 +190,9 @@ fn first_role_change(recording: &[RecordedLine], script: &ReplayScript) -> Time 
 fn play_aligned(
     plan: &ReplayPlan,
     milestones: &[FailoverMilestone],
-    time_map: &TimeMap,
-    shift: ClientShift,
-) -> AlignedRun {
+    time_map: &RecordingTimeMap,
+    shift: ClientTimeOffset,
+) -> TimeAlignedReplay {
     let mut playback = play(plan, time_map, shift);
     // The setup before the script starts is not compared.
     let begin = plan.script.begin().map(|(_, index)| playback.steps[index]);
@@ -203,22 +209,22 @@ fn play_aligned(
             .iter()
             .map(|(recorded, model)| (recorded.at, model.at)),
     );
-    AlignedRun {
-        time_map: TimeMap::through(knots),
+    TimeAlignedReplay {
+        time_map: RecordingTimeMap::through(knots),
         playback,
     }
 }
 
 /// Returns the client shifts to try after the baseline.
-fn shifts(lag: Duration) -> impl Iterator<Item = ClientShift> {
+fn shifts(lag: Duration) -> impl Iterator<Item = ClientTimeOffset> {
     let fits = move |tenths: &i64| tenths.unsigned_abs() * 100_000 <= lag.0.max(MIN_LAG.0) * 2;
     let moved = SHIFTS.into_iter().filter(fits).flat_map(|tenths| {
         [
-            RedirectPace::AsRecorded,
-            RedirectPace::AtOnce,
-            RedirectPace::Late,
+            RedirectResendTiming::AsRecorded,
+            RedirectResendTiming::AtOnce,
+            RedirectResendTiming::Late,
         ]
-        .map(|pace| ClientShift {
+        .map(|pace| ClientTimeOffset {
             by: tenths * 100_000,
             pace,
         })
@@ -233,16 +239,16 @@ impl CompareContext<'_> {
     }
 }
 
-/// An [`Observation`] under construction.
-struct ObservationBuilder {
+/// An [`ComparedAspect`] under construction.
+struct ComparedAspectBuilder {
     what: String,
     compared: u32,
-    differences: Vec<Difference>,
+    differences: Vec<ModelDifference>,
 }
 
-impl ObservationBuilder {
-    fn new(what: impl Into<String>) -> ObservationBuilder {
-        ObservationBuilder {
+impl ComparedAspectBuilder {
+    fn new(what: impl Into<String>) -> ComparedAspectBuilder {
+        ComparedAspectBuilder {
             what: what.into(),
             compared: 0,
             differences: Vec::new(),
@@ -261,7 +267,7 @@ impl ObservationBuilder {
         self.differences.push(difference(ms(at), recorded, model));
     }
 
-    fn finish(self) -> Observation {
+    fn finish(self) -> ComparedAspect {
         observation(self.what, self.compared as usize, self.differences)
     }
 }

@@ -3,32 +3,36 @@
 use rebound_engine::Time;
 use serde_json::Value;
 
-use super::{AlignedRun, CompareContext, ObservationBuilder};
-use crate::agreement::{Observation, not_compared};
-use crate::recording::{LineEvent, RecordedLine, instant};
+use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use crate::agreement::{ComparedAspect, not_compared};
+use crate::recording::{RecordedEvent, RecordingFileLine, instant};
 use crate::replay::replies;
-use crate::replay::script::{ScriptAction, StepKind};
+use crate::replay::script::{ScriptAction, ScriptStepKind};
 
 /// Returns the reply to the operator's command on the line at `index`.
-pub(super) fn reply_after(recording: &[RecordedLine], index: usize) -> Option<(Time, &Value)> {
+pub(super) fn reply_after(recording: &[RecordingFileLine], index: usize) -> Option<(Time, &Value)> {
     let after = recording[index + 1..].iter();
     let mut after = after.filter(|line| line.who == "admin");
-    let next =
-        after.find(|line| matches!(line.event, LineEvent::Rx { .. } | LineEvent::Tx { .. }))?;
-    let LineEvent::Rx { reply, .. } = &next.event else {
+    let next = after.find(|line| {
+        matches!(
+            line.event,
+            RecordedEvent::Rx { .. } | RecordedEvent::Tx { .. }
+        )
+    })?;
+    let RecordedEvent::Rx { reply, .. } = &next.event else {
         return None;
     };
     Some((instant(next.t), reply))
 }
 
-pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let plan = cx.plan;
-    let mut replies = ObservationBuilder::new("operator: replies");
-    let mut waits = ObservationBuilder::new("script: what it waited for");
+    let mut replies = ComparedAspectBuilder::new("operator: replies");
+    let mut waits = ComparedAspectBuilder::new("script: what it waited for");
     let mut others = Vec::new();
     for (index, step) in plan.script.steps.iter().enumerate() {
         match &step.what {
-            StepKind::Do(ScriptAction::Command {
+            ScriptStepKind::Do(ScriptAction::Command {
                 text,
                 command: Ok(_),
                 ..
@@ -44,19 +48,19 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Obse
                     model.map_or("no reply", |(_, reply)| reply),
                 );
             }
-            StepKind::Do(ScriptAction::Command {
+            ScriptStepKind::Do(ScriptAction::Command {
                 text,
                 command: Err(why),
                 ..
             }) => others.push(not_compared(format!("operator: {text}"), why)),
-            StepKind::Wait(wait) => {
+            ScriptStepKind::Wait(wait) => {
                 waits.compared += 1;
                 if run.playback.timed_out.contains(&index) {
                     let recorded = format!("reached {wait:?}");
                     waits.differ(step.at, recorded, "timed out waiting".to_owned());
                 }
             }
-            StepKind::Do(_) => {}
+            ScriptStepKind::Do(_) => {}
         }
     }
     let unknown = plan.script.unknown.iter();

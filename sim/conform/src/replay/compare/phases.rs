@@ -8,9 +8,9 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
-use super::{AlignedRun, CompareContext, ObservationBuilder};
-use crate::agreement::{Observation, not_compared};
-use crate::replay::milestones::{FailoverMark, FailoverMilestone};
+use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use crate::agreement::{ComparedAspect, not_compared};
+use crate::replay::milestones::{FailoverMilestone, FailoverMilestoneKind};
 
 /// Tolerance for a phase's duration, in addition to a tenth of its length.
 const PHASE_TOLERANCE: Duration = Duration::millis(30);
@@ -18,19 +18,19 @@ const PHASE_TOLERANCE: Duration = Duration::millis(30);
 /// Upper bound on the interval between a replica's ACKs. The recordings have 941 to 1073 ms.
 const MAX_ACK_INTERVAL: Duration = Duration::millis(1_100);
 
-pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     if cx.milestones.is_empty() {
         let why = "the recording has no log lines with a milestone";
         return vec![not_compared("servers: milestones and phases", why)];
     }
-    let mut all: Vec<Observation> = Vec::new();
+    let mut all: Vec<ComparedAspect> = Vec::new();
     for (node, member) in cx.plan.servers.nodes() {
         let mut builder =
-            ObservationBuilder::new(format!("{}: milestones in its log", member.name));
+            ComparedAspectBuilder::new(format!("{}: milestones in its log", member.name));
         compare_order(cx, run, node, &mut builder);
         all.push(builder.finish());
     }
-    let mut builder = ObservationBuilder::new("phases: how long they last");
+    let mut builder = ComparedAspectBuilder::new("phases: how long they last");
     compare_durations(cx, run, &mut builder);
     if builder.compared > 0 {
         all.push(builder.finish());
@@ -45,9 +45,9 @@ fn of_node(milestones: &[FailoverMilestone], node: NodeId) -> Vec<FailoverMilest
 
 fn compare_order(
     cx: &CompareContext<'_>,
-    run: &AlignedRun,
+    run: &TimeAlignedReplay,
     node: NodeId,
-    builder: &mut ObservationBuilder,
+    builder: &mut ComparedAspectBuilder,
 ) {
     let recorded = of_node(&cx.milestones, node);
     let model = of_node(&run.playback.milestones, node);
@@ -65,35 +65,35 @@ fn compare_order(
     }
 }
 
-struct TimedPhase {
+struct TimedFailoverPhase {
     name: &'static str,
     from: Time,
     length: Duration,
 }
 
 /// Returns the phases of a server's failovers, in order.
-fn phases(all: &[FailoverMilestone], node: NodeId) -> Vec<TimedPhase> {
+fn phases(all: &[FailoverMilestone], node: NodeId) -> Vec<TimedFailoverPhase> {
     let mut phases = Vec::new();
     let mut since: Option<FailoverMilestone> = None;
     for milestone in of_node(all, node) {
         if let Some(from) = since {
             let name = match from.what {
-                FailoverMark::Requested => "waiting for sync",
-                FailoverMark::InProgress
-                | FailoverMark::Over(_)
-                | FailoverMark::Promoted
-                | FailoverMark::Demoted => "failover in progress",
+                FailoverMilestoneKind::Requested => "waiting for sync",
+                FailoverMilestoneKind::InProgress
+                | FailoverMilestoneKind::Over(_)
+                | FailoverMilestoneKind::Promoted
+                | FailoverMilestoneKind::Demoted => "failover in progress",
             };
             let (from, length) = (from.at, milestone.at.since(from.at));
-            phases.push(TimedPhase { name, from, length });
+            phases.push(TimedFailoverPhase { name, from, length });
             // Both nodes are replicas from the start of the phase until the target is promoted.
             let promoted = all.iter().find(|m| {
                 m.node != node
-                    && m.what == FailoverMark::Promoted
+                    && m.what == FailoverMilestoneKind::Promoted
                     && (from..=milestone.at).contains(&m.at)
             });
             if let Some(promoted) = promoted {
-                phases.push(TimedPhase {
+                phases.push(TimedFailoverPhase {
                     name: "both replicas",
                     from,
                     length: promoted.at.since(from),
@@ -101,14 +101,20 @@ fn phases(all: &[FailoverMilestone], node: NodeId) -> Vec<TimedPhase> {
             }
         }
         since = match milestone.what {
-            FailoverMark::Requested | FailoverMark::InProgress => Some(milestone),
-            FailoverMark::Over(_) | FailoverMark::Promoted | FailoverMark::Demoted => None,
+            FailoverMilestoneKind::Requested | FailoverMilestoneKind::InProgress => Some(milestone),
+            FailoverMilestoneKind::Over(_)
+            | FailoverMilestoneKind::Promoted
+            | FailoverMilestoneKind::Demoted => None,
         };
     }
     phases
 }
 
-fn compare_durations(cx: &CompareContext<'_>, run: &AlignedRun, builder: &mut ObservationBuilder) {
+fn compare_durations(
+    cx: &CompareContext<'_>,
+    run: &TimeAlignedReplay,
+    builder: &mut ComparedAspectBuilder,
+) {
     for (node, _) in cx.plan.servers.nodes() {
         let recorded = phases(&cx.milestones, node);
         let model = phases(&run.playback.milestones, node);

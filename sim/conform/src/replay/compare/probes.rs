@@ -6,27 +6,27 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 
 use super::commands::reply_came_in_phase;
-use super::{AlignedRun, CompareContext, ObservationBuilder};
-use crate::agreement::{Observation, not_compared};
+use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use crate::agreement::{ComparedAspect, not_compared};
 use crate::recording::ms;
 use crate::replay::clients::RecordedProbe;
 use crate::replay::playback::ProbeReplies;
 
 /// The facts that no replay has reproduced yet, as (probe, index of the reply). The index after the
 /// last reply stands for the way the connection ended.
-pub(super) struct UnmatchedProbeFacts {
+pub(super) struct UnreproducedProbeReplies {
     open: Vec<(usize, usize)>,
     first: BTreeMap<(usize, usize), String>,
 }
 
-impl UnmatchedProbeFacts {
-    pub(super) fn new(cx: &CompareContext<'_>) -> UnmatchedProbeFacts {
+impl UnreproducedProbeReplies {
+    pub(super) fn new(cx: &CompareContext<'_>) -> UnreproducedProbeReplies {
         let probes = cx.plan.clients.probes.iter().enumerate();
         let facts = probes.flat_map(|(index, probe)| {
             let end = probe.cut_short.is_none();
             (0..probe.received.len() + usize::from(end)).map(move |fact| (index, fact))
         });
-        UnmatchedProbeFacts {
+        UnreproducedProbeReplies {
             open: facts.collect(),
             first: BTreeMap::new(),
         }
@@ -37,7 +37,7 @@ impl UnmatchedProbeFacts {
     }
 
     /// Removes the facts that `run` reproduces.
-    pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &AlignedRun) {
+    pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
         let mut open = std::mem::take(&mut self.open);
         open.retain(|(index, fact)| {
             let probe = &cx.plan.clients.probes[*index];
@@ -52,13 +52,13 @@ impl UnmatchedProbeFacts {
     }
 
     /// Returns one observation for each probe, and one for each part of it that was skipped.
-    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<Observation> {
+    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<ComparedAspect> {
         let mut observations = Vec::new();
         for (index, probe) in cx.plan.clients.probes.iter().enumerate() {
             let name = cx.plan.servers.name(probe.node);
             let what = format!("{} at {name}: replies", probe.who);
             let ended = usize::from(probe.cut_short.is_none());
-            let mut builder = ObservationBuilder::new(what.clone());
+            let mut builder = ComparedAspectBuilder::new(what.clone());
             builder.compared = (probe.received.len() + ended) as u32;
             for (_, fact) in self.open.iter().filter(|(of, _)| *of == index) {
                 let at = probe.received.get(*fact).or(probe.received.last());
@@ -97,7 +97,7 @@ fn counterpart<'t>(
 
 fn agrees(
     cx: &CompareContext<'_>,
-    run: &AlignedRun,
+    run: &TimeAlignedReplay,
     probe: &RecordedProbe,
     model: &ProbeReplies,
     fact: usize,

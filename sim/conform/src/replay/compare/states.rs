@@ -7,10 +7,10 @@ use rebound_engine::{Duration, Time};
 use rebound_host::info;
 use rebound_sim::valkey::{FailoverState, Role};
 
-use super::{AlignedRun, CompareContext, ObservationBuilder};
-use crate::agreement::Observation;
-use crate::recording::{LineEvent, RecordedLine, instant};
-use crate::replay::replies::InfoState;
+use super::{CompareContext, ComparedAspectBuilder, TimeAlignedReplay};
+use crate::agreement::ComparedAspect;
+use crate::recording::{RecordedEvent, RecordingFileLine, instant};
+use crate::replay::replies::InfoReplicationState;
 
 /// A poll every 5 ms cannot miss a state that lasts longer than this plus the recorder's lag.
 const VISIBLE_DURATION: Duration = Duration::millis(40);
@@ -18,13 +18,16 @@ const VISIBLE_DURATION: Duration = Duration::millis(40);
 const OUT_OF_SEQUENCE: &str = "not at this point in the sequence";
 
 /// Returns the recorded states of a server, each with its start time.
-pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, InfoState)> {
+pub(super) fn recorded(
+    recording: &[RecordingFileLine],
+    name: &str,
+) -> Vec<(Time, InfoReplicationState)> {
     let mut role = Role::Primary;
     let mut failover = FailoverState::NoFailover;
     let mut linked = false;
-    let mut states: Vec<(Time, InfoState)> = Vec::new();
+    let mut states: Vec<(Time, InfoReplicationState)> = Vec::new();
     for line in recording.iter().filter(|line| line.who == name) {
-        let LineEvent::Info { d } = &line.event else {
+        let RecordedEvent::Info { d } = &line.event else {
             continue;
         };
         let field = |name: &str| d.get(name).map(|value| value.as_str().unwrap_or(""));
@@ -39,7 +42,7 @@ pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, Inf
         if let Some(link) = field("master_link_status") {
             linked = link == "up";
         }
-        let state = InfoState {
+        let state = InfoReplicationState {
             role,
             failover,
             linked: linked && role == Role::Replica,
@@ -51,12 +54,14 @@ pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, Inf
     states
 }
 
-pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let nodes = cx.plan.servers.nodes();
     nodes
         .map(|(node, member)| {
-            let mut builder =
-                ObservationBuilder::new(format!("{}: role, failover state and link", member.name));
+            let mut builder = ComparedAspectBuilder::new(format!(
+                "{}: role, failover state and link",
+                member.name
+            ));
             let recorded = recorded(cx.recording, &member.name);
             let all = &run.playback.states[usize::from(node.0)];
             // The recorder starts polling only after the initial sync.
@@ -75,10 +80,10 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Obse
 
 fn compare_states(
     cx: &CompareContext<'_>,
-    run: &AlignedRun,
-    recorded: &[(Time, InfoState)],
-    model: &[(Time, InfoState)],
-    builder: &mut ObservationBuilder,
+    run: &TimeAlignedReplay,
+    recorded: &[(Time, InfoReplicationState)],
+    model: &[(Time, InfoReplicationState)],
+    builder: &mut ComparedAspectBuilder,
 ) {
     let lasting = |index: usize| -> bool {
         let until = model.get(index + 1).map(|(at, _)| *at);
@@ -110,8 +115,8 @@ fn compare_states(
 /// Returns each recorded state's index in `model`, by a longest common subsequence in which the
 /// model's lasting states weigh double.
 fn align(
-    recorded: &[(Time, InfoState)],
-    model: &[(Time, InfoState)],
+    recorded: &[(Time, InfoReplicationState)],
+    model: &[(Time, InfoReplicationState)],
     lasting: &impl Fn(usize) -> bool,
 ) -> Vec<Option<usize>> {
     let (rows, columns) = (recorded.len(), model.len());
@@ -148,7 +153,7 @@ mod tests {
 
     #[test]
     fn a_state_that_a_poll_missed_is_skipped() {
-        let state = |failover| InfoState {
+        let state = |failover| InfoReplicationState {
             role: Role::Primary,
             failover,
             linked: false,
@@ -156,11 +161,11 @@ mod tests {
         let none = state(FailoverState::NoFailover);
         let wait = state(FailoverState::WaitForSync);
         let progress = state(FailoverState::InProgress);
-        let at = |states: &[InfoState]| -> Vec<(Time, InfoState)> {
+        let at = |states: &[InfoReplicationState]| -> Vec<(Time, InfoReplicationState)> {
             states.iter().map(|state| (Time::ZERO, *state)).collect()
         };
         let model = at(&[none, wait, progress, none]);
-        let places = |recorded: &[InfoState]| align(&at(recorded), &model, &|_| false);
+        let places = |recorded: &[InfoReplicationState]| align(&at(recorded), &model, &|_| false);
         assert_eq!(places(&[none, progress, none]), [Some(0), Some(2), Some(3)]);
         assert_eq!(places(&[none]).len(), 1);
         let wrong = places(&[progress, wait]);

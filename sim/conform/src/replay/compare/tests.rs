@@ -4,7 +4,7 @@ use rebound_sim::valkey::{Command, FailoverEnd, Message, NodeId, Request};
 
 use super::*;
 use crate::harness::{WireEvent, WireRecord};
-use crate::replay::milestones::FailoverMark;
+use crate::replay::milestones::FailoverMilestoneKind;
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -30,7 +30,7 @@ const REST: &str = r#"{"t":2000.2,"who":"PB","ev":"px","link":1,"dir":"s2c","n":
 {"t":2000.6,"who":"PB","ev":"px","link":1,"dir":"s2c","n":15,"data":"+OK\r\n+OK\r\n+OK\r\n"}
 {"t":2000.7,"who":"PB","ev":"px","link":1,"dir":"c2s","n":49,"data":"*4\r\n$5\r\nPSYNC\r\n$4\r\nabcd\r\n$4\r\n1001\r\n$8\r\nFAILOVER\r\n"}"#;
 
-fn lines(parts: &[&str]) -> Vec<RecordedLine> {
+fn lines(parts: &[&str]) -> Vec<RecordingFileLine> {
     let text = parts.join("\n");
     let lines = text.lines().filter(|line| !line.is_empty());
     lines
@@ -38,10 +38,15 @@ fn lines(parts: &[&str]) -> Vec<RecordedLine> {
         .collect()
 }
 
-fn playback(parts: &[&str]) -> (ReplayPlan, Playback) {
+fn playback(parts: &[&str]) -> (ReplayPlan, RecordingPlayback) {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
     let plan = read_plan(&lines(parts), behaviour).expect("a script");
-    let run = play_aligned(&plan, &[], &TimeMap::default(), ClientShift::default());
+    let run = play_aligned(
+        &plan,
+        &[],
+        &RecordingTimeMap::default(),
+        ClientTimeOffset::default(),
+    );
     (plan, run.playback)
 }
 
@@ -50,12 +55,16 @@ fn end(at: u32) -> String {
 }
 
 /// Returns the events on the connections that `from` has opened to `to`.
-fn wire(playback: &Playback, from: NodeId, to: NodeId) -> impl Iterator<Item = &WireRecord> {
+fn wire(
+    playback: &RecordingPlayback,
+    from: NodeId,
+    to: NodeId,
+) -> impl Iterator<Item = &WireRecord> {
     let all = playback.wire.iter();
     all.filter(move |passed| (passed.from, passed.to) == (from, to))
 }
 
-fn passes(playback: &Playback, node: NodeId, what: FailoverMark) -> bool {
+fn passes(playback: &RecordingPlayback, node: NodeId, what: FailoverMilestoneKind) -> bool {
     let mut milestones = playback.milestones.iter();
     milestones.any(|milestone| milestone.node == node && milestone.what == what)
 }
@@ -79,7 +88,7 @@ fn connections_are_reset_until_one_is_accepted() {
     assert!(passes(
         &playback,
         A,
-        FailoverMark::Over(FailoverEnd::Success)
+        FailoverMilestoneKind::Over(FailoverEnd::Success)
     ));
 }
 
@@ -102,16 +111,28 @@ fn a_connection_is_cut_at_the_recorded_handshake_message() {
         ),
         "PING has no reply: {said:?}"
     );
-    assert!(passes(&ping, A, FailoverMark::Over(FailoverEnd::Success)));
+    assert!(passes(
+        &ping,
+        A,
+        FailoverMilestoneKind::Over(FailoverEnd::Success)
+    ));
 
     // One cut is long after the model has forwarded the message, the other long before.
     for (t, why, promoted) in [(2003.0, "cutbefore", false), (2000.7, "cut", true)] {
         let (_, psync) = playback(&[PAIR, FAILOVER, HANDSHAKE, REST, &cut(t, why), &end(4000)]);
         assert!(
-            passes(&psync, A, FailoverMark::Over(FailoverEnd::Rejected)),
+            passes(
+                &psync,
+                A,
+                FailoverMilestoneKind::Over(FailoverEnd::Rejected)
+            ),
             "{why}"
         );
-        assert_eq!(passes(&psync, B, FailoverMark::Promoted), promoted, "{why}");
+        assert_eq!(
+            passes(&psync, B, FailoverMilestoneKind::Promoted),
+            promoted,
+            "{why}"
+        );
     }
 }
 
@@ -227,7 +248,10 @@ fn data_missing_from_a_recording_is_no_difference() {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
     let observed =
         replay_and_compare(&lines(&[PAIR, rest, &end(1000)]), behaviour).expect("a script");
-    assert!(!observed.iter().any(Observation::differs), "{observed:#?}");
+    assert!(
+        !observed.iter().any(ComparedAspect::differs),
+        "{observed:#?}"
+    );
     let compared: u32 = observed.iter().map(|one| one.compared).sum();
     assert!(compared > 5, "{observed:#?}");
 }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{CommandKind, NodeId, Reply};
 
-use super::{ClientShift, RedirectPace, ReplayPlan};
+use super::{ClientTimeOffset, RedirectResendTiming, ReplayPlan};
 use crate::harness::{ClientHandle, Harness};
 use crate::replay::clients::RedirectReply;
 use crate::replay::replies;
-use crate::replay::time_map::TimeMap;
+use crate::replay::time_map::RecordingTimeMap;
 
 /// The time that recorded clients wait after a failure before they try the next node.
 const AFTER_FAILURE: Duration = Duration::millis(20);
@@ -75,8 +75,8 @@ struct ProbeState {
 
 pub(super) struct ClientDriver<'a> {
     plan: &'a ReplayPlan,
-    time_map: &'a TimeMap,
-    shift: ClientShift,
+    time_map: &'a RecordingTimeMap,
+    shift: ClientTimeOffset,
     tasks: BTreeSet<(Time, ClientTask)>,
     owners: BTreeMap<ClientHandle, (ConnectionOwner, NodeId)>,
     probe_states: Vec<ProbeState>,
@@ -90,8 +90,8 @@ pub(super) struct ClientDriver<'a> {
 impl<'a> ClientDriver<'a> {
     pub(super) fn new(
         plan: &'a ReplayPlan,
-        time_map: &'a TimeMap,
-        shift: ClientShift,
+        time_map: &'a RecordingTimeMap,
+        shift: ClientTimeOffset,
     ) -> ClientDriver<'a> {
         let mut clients = ClientDriver {
             plan,
@@ -107,8 +107,8 @@ impl<'a> ClientDriver<'a> {
         for (index, op) in plan.clients.ops.iter().enumerate() {
             if op.command.is_ok() {
                 let issued = match shift.pace {
-                    RedirectPace::AsRecorded | RedirectPace::AtOnce => op.issued,
-                    RedirectPace::Late => op.issued_late(),
+                    RedirectResendTiming::AsRecorded | RedirectResendTiming::AtOnce => op.issued,
+                    RedirectResendTiming::Late => op.issued_late(),
                 };
                 let at = clients.at(issued);
                 clients
@@ -276,9 +276,9 @@ impl<'a> ClientDriver<'a> {
                 Some(to) => {
                     let op = &self.plan.clients.ops[index];
                     let pace = match self.shift.pace {
-                        RedirectPace::AtOnce => IMMEDIATE_TURNAROUND,
-                        RedirectPace::AsRecorded => op.pace(received.redirects.len()),
-                        RedirectPace::Late => op.late(received.redirects.len()),
+                        RedirectResendTiming::AtOnce => IMMEDIATE_TURNAROUND,
+                        RedirectResendTiming::AsRecorded => op.pace(received.redirects.len()),
+                        RedirectResendTiming::Late => op.late(received.redirects.len()),
                     };
                     received.redirects.push(RedirectReply {
                         at: harness.now,

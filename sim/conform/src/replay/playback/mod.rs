@@ -9,13 +9,13 @@ use rebound_sim::valkey::{
     AddressBook, Behaviour, Config, LinkState, NodeId, ReplId, Role, ServerEvent, SnapshotReader,
 };
 
-use super::calibration::Calibration;
+use super::calibration::RecordingCalibration;
 use super::clients::ReplayClients;
 use super::command_parser::CommandReader;
 use super::milestones::{FailoverMilestone, MilestoneTracker};
-use super::replies::InfoState;
+use super::replies::InfoReplicationState;
 use super::script::{ReplayScript, ScriptCondition};
-use super::time_map::TimeMap;
+use super::time_map::RecordingTimeMap;
 use crate::harness::{Harness, WireRecord};
 use crate::recording::node_table::NodeTable;
 use clients::ClientDriver;
@@ -30,7 +30,7 @@ pub struct ReplayPlan {
     pub reader: CommandReader,
     pub script: ReplayScript,
     pub clients: ReplayClients,
-    pub calibration: Calibration,
+    pub calibration: RecordingCalibration,
     pub behaviour: &'static Behaviour,
 }
 
@@ -39,16 +39,16 @@ pub struct ReplayPlan {
 /// A recorded time is the client's own, and the server read the command later by up to the
 /// recorder's lag. Near a phase boundary that changes the result.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct ClientShift {
+pub struct ClientTimeOffset {
     /// Nanoseconds later, or earlier if negative.
     pub by: i64,
-    pub pace: RedirectPace,
+    pub pace: RedirectResendTiming,
 }
 
 /// The rule for when a client resends a command after a redirect. The recording has only the times
 /// of the redirect and of the next reply.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub enum RedirectPace {
+pub enum RedirectResendTiming {
     /// Reproduces each short recorded gap between replies, and makes the last attempt promptly.
     #[default]
     AsRecorded,
@@ -62,13 +62,13 @@ pub enum RedirectPace {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct FinalServerState {
     /// `None` if the process is dead.
-    pub state: Option<InfoState>,
+    pub state: Option<InfoReplicationState>,
     /// `master_replid` and `master_replid2`.
     pub replids: (ReplId, Option<ReplId>),
 }
 
 /// The result of one playback.
-pub struct Playback {
+pub struct RecordingPlayback {
     /// The time of each step of the script.
     pub steps: Vec<Time>,
     /// Indices of the steps whose wait timed out.
@@ -79,7 +79,7 @@ pub struct Playback {
     pub offsets: Vec<Option<u64>>,
     pub milestones: Vec<FailoverMilestone>,
     /// Each server's states, with their start times.
-    pub states: Vec<Vec<(Time, InfoState)>>,
+    pub states: Vec<Vec<(Time, InfoReplicationState)>>,
     pub wire: Vec<WireRecord>,
     pub ops: Vec<CommandReplies>,
     pub probes: Vec<ProbeReplies>,
@@ -92,7 +92,11 @@ pub struct Playback {
 const POLL: Duration = Duration::millis(5);
 
 /// Plays a recording back. `time_map` converts the clients' recorded times to the model's.
-pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playback {
+pub fn play(
+    plan: &ReplayPlan,
+    time_map: &RecordingTimeMap,
+    shift: ClientTimeOffset,
+) -> RecordingPlayback {
     let config = Config {
         repl_diskless_sync_delay: plan.calibration.sync_delay,
         snapshot_load: Duration::micros(200),
@@ -151,7 +155,7 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
         state: state(&harness, node),
         replids: harness.server(node).replids(),
     });
-    Playback {
+    RecordingPlayback {
         final_states: final_states.collect(),
         first_replid: script.first_replid,
         steps: script.taken,
@@ -167,9 +171,9 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
 }
 
 /// Returns the state that `INFO` would report, or `None` for a dead process.
-fn state(harness: &Harness, node: NodeId) -> Option<InfoState> {
+fn state(harness: &Harness, node: NodeId) -> Option<InfoReplicationState> {
     let belief = harness.server(node).replication_status();
-    harness.is_running(node).then_some(InfoState {
+    harness.is_running(node).then_some(InfoReplicationState {
         role: belief.role,
         failover: belief.failover,
         linked: belief.link == LinkState::Up,
@@ -179,7 +183,7 @@ fn state(harness: &Harness, node: NodeId) -> Option<InfoState> {
 /// Collects the servers' milestones and states during a playback.
 struct PlaybackTracker {
     passing: MilestoneTracker,
-    states: Vec<Vec<(Time, InfoState)>>,
+    states: Vec<Vec<(Time, InfoReplicationState)>>,
 }
 
 impl PlaybackTracker {
@@ -198,7 +202,7 @@ impl PlaybackTracker {
                 && let Some((_, last)) = self.states[usize::from(node.0)].last().copied()
                 && last.failover != state
             {
-                let passing = InfoState {
+                let passing = InfoReplicationState {
                     failover: state,
                     ..last
                 };

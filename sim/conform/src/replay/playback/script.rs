@@ -8,7 +8,7 @@ use crate::harness::{ClientHandle, Harness};
 use crate::recording::ProxyDirection;
 use crate::replay::calibration::{ProxyTiming, cron_second};
 use crate::replay::replies;
-use crate::replay::script::{ScriptAction, ScriptCondition, ScriptStep, StepKind};
+use crate::replay::script::{ScriptAction, ScriptCondition, ScriptStep, ScriptStepKind};
 
 /// A wait times out this long after it ended in the recording.
 const WAIT_TIMEOUT: Duration = Duration::secs(2);
@@ -77,9 +77,9 @@ impl<'a> ScriptDriver<'a> {
             return Time::NEVER;
         }
         match (&self.step().what, self.met) {
-            (StepKind::Do(_), _) => self.expected(),
-            (StepKind::Wait(_), Some(met)) => met,
-            (StepKind::Wait(_), None) => self.expected() + WAIT_TIMEOUT,
+            (ScriptStepKind::Do(_), _) => self.expected(),
+            (ScriptStepKind::Wait(_), Some(met)) => met,
+            (ScriptStepKind::Wait(_), None) => self.expected() + WAIT_TIMEOUT,
         }
     }
 
@@ -90,8 +90,8 @@ impl<'a> ScriptDriver<'a> {
         }
         self.handshakes.receive(&harness.wire);
         match &self.step().what {
-            StepKind::Wait(wait) => self.wait(*wait, harness),
-            StepKind::Do(act) => {
+            ScriptStepKind::Wait(wait) => self.wait(*wait, harness),
+            ScriptStepKind::Do(act) => {
                 if self.expected() > harness.now {
                     return false;
                 }

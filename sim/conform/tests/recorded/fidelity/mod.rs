@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::path::Path;
 
-use rebound_conform::Agreement;
+use rebound_conform::ModelAgreement;
 
 use confirmed::ExistingEvidence;
 
@@ -15,7 +15,7 @@ const MODEL_PAGE: &str = "docs/reference/server-model.md";
 const REPORT: &str = "reports/recordings.md";
 
 /// Renders the report, with a row for each script and a column for each server.
-fn render(agreements: &[Agreement]) -> String {
+fn render(agreements: &[ModelAgreement]) -> String {
     let labels: BTreeSet<&str> = agreements.iter().map(|a| &*a.label).collect();
     let mut scripts: BTreeMap<String, BTreeMap<&str, (u32, u32)>> = BTreeMap::new();
     let mut compared = 0;
@@ -49,7 +49,7 @@ fn render(agreements: &[Agreement]) -> String {
 }
 
 /// Asserts that the report matches `agreements`. `REBOUND_BLESS=1` rewrites it.
-pub fn assert_report_is_current(agreements: &[Agreement]) {
+pub fn assert_report_is_current(agreements: &[ModelAgreement]) {
     let page = render(agreements);
     let package = Path::new(env!("CARGO_MANIFEST_DIR"));
     let path = package.join("../..").join(REPORT);

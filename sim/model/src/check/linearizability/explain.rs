@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::counters::{Contradiction, contradiction};
+use super::counters::{CounterContradiction, contradiction};
 use super::operation::{Action, Operation};
 use super::operations::{OperationOrigin, answered_by};
 use rebound_history::single::{self, is_linearizable};
@@ -27,8 +27,8 @@ pub(super) fn describe<'a>(
     let position = indices.iter().position(|index| *index == last);
     let counted = position.and_then(|position| contradiction(&history, position));
     let (few, remark) = match counted {
-        Some(Contradiction::Between(one, other)) => (vec![one, other], String::new()),
-        Some(Contradiction::TooMany(one, issued)) => {
+        Some(CounterContradiction::Between(one, other)) => (vec![one, other], String::new()),
+        Some(CounterContradiction::TooMany(one, issued)) => {
             let remark = format!(", though only {issued} increments had been issued by then");
             (vec![one], remark)
         }

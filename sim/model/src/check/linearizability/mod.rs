@@ -14,19 +14,19 @@ mod tests;
 use std::sync::Arc;
 
 use self::operation::Operation;
-use self::operations::Operations;
+use self::operations::CheckedOperations;
 pub use self::operations::RunHistory;
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_history::single::{MAX_STEPS, is_linearizable, prepare};
-use rebound_history::{MAX_OPEN, Undecided};
+use rebound_history::{MAX_OPEN, SearchLimitReached};
 use rebound_scenario::scenario::Plan;
 
 pub(super) struct Linearizability {
     plan: Arc<Plan>,
-    operations: Operations,
+    operations: CheckedOperations,
 }
 
 impl Check for Linearizability {
@@ -36,7 +36,7 @@ impl Check for Linearizability {
     fn new(plan: &Arc<Plan>) -> Linearizability {
         Linearizability {
             plan: plan.clone(),
-            operations: Operations::new(plan),
+            operations: CheckedOperations::new(plan),
         }
     }
 
@@ -81,10 +81,10 @@ impl Linearizability {
                 let (at, command) = (all[last].returned, origin(last).command);
                 RawFinding::of_command(Cause::NoOrder, at, command, why)
             }),
-            Err(Undecided::TooManyOpen(open)) => undecided(key, end, findings, || {
+            Err(SearchLimitReached::TooManyOpen(open)) => undecided(key, end, findings, || {
                 format!("{open} operations on it were open at once, and the limit is {MAX_OPEN}")
             }),
-            Err(Undecided::TooLong(open)) => undecided(key, end, findings, || {
+            Err(SearchLimitReached::TooLong(open)) => undecided(key, end, findings, || {
                 format!(
                     "{MAX_STEPS} steps were not enough to place one operation on it, with {open} \
                      open at once"

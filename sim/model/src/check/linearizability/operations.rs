@@ -20,7 +20,7 @@ pub(super) struct OperationOrigin {
 }
 
 /// The operations that the check covers. Writes are appended when issued, reads when they return.
-pub(super) struct Operations {
+pub(super) struct CheckedOperations {
     scope: HistoryScope,
     pub(super) all: Vec<Operation>,
     /// Parallel to `all`.
@@ -29,9 +29,9 @@ pub(super) struct Operations {
     writes: Vec<Option<u32>>,
 }
 
-impl Operations {
-    pub(super) fn new(plan: &Plan) -> Operations {
-        Operations {
+impl CheckedOperations {
+    pub(super) fn new(plan: &Plan) -> CheckedOperations {
+        CheckedOperations {
             scope: HistoryScope::new(plan, plan.checks.linearizability.readonly_clients),
             all: Vec::new(),
             origin: Vec::new(),
@@ -149,7 +149,7 @@ pub(super) fn answered_by(plan: &Plan, from: Addr) -> String {
 /// off.
 pub struct RunHistory {
     plan: Arc<Plan>,
-    operations: Operations,
+    operations: CheckedOperations,
 }
 
 impl RunHistory {
@@ -157,7 +157,7 @@ impl RunHistory {
     pub fn new(plan: &Arc<Plan>) -> RunHistory {
         RunHistory {
             plan: Arc::clone(plan),
-            operations: Operations::new(plan),
+            operations: CheckedOperations::new(plan),
         }
     }
 

@@ -17,7 +17,7 @@ use rebound_server::valkey::{
 
 /// The reason why a step did not take effect.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum StepProblem {
+pub(super) enum TimelineStepProblem {
     NeverTriggered,
     NotReached,
     /// A fault was triggered after `phases.faults_until`.
@@ -65,13 +65,16 @@ enum OperationKind {
 }
 
 /// The outcome of a step so far.
-type Status = (StepOutcome, Option<StepProblem>);
+type Status = (StepOutcome, Option<TimelineStepProblem>);
 
-const NOT_REACHED: Status = (StepOutcome::NotReached, Some(StepProblem::NotReached));
+const NOT_REACHED: Status = (
+    StepOutcome::NotReached,
+    Some(TimelineStepProblem::NotReached),
+);
 const APPLIED: Status = (StepOutcome::Applied, None);
 
 /// The steps of one run.
-pub(super) struct StepTracker {
+pub(super) struct TimelineStepTracker {
     plan: Arc<Plan>,
     /// By step. Reports share these strings.
     actions: Vec<Arc<str>>,
@@ -83,10 +86,10 @@ pub(super) struct StepTracker {
     dead_sentinels: Vec<SentinelId>,
 }
 
-impl StepTracker {
-    pub(super) fn new(plan: &Arc<Plan>) -> StepTracker {
+impl TimelineStepTracker {
+    pub(super) fn new(plan: &Arc<Plan>) -> TimelineStepTracker {
         let steps = plan.timeline.iter();
-        StepTracker {
+        TimelineStepTracker {
             plan: Arc::clone(plan),
             actions: steps
                 .map(|step| text::action(plan, &step.action).into())
@@ -112,7 +115,7 @@ impl StepTracker {
     }
 
     /// Records that `step` is due and has nothing to act on.
-    pub(super) fn skip(&mut self, step: usize, problem: StepProblem) {
+    pub(super) fn skip(&mut self, step: usize, problem: TimelineStepProblem) {
         self.statuses[step] = (StepOutcome::NoEffect, Some(problem));
     }
 
@@ -144,7 +147,7 @@ impl StepTracker {
                     && plan.addresses.node(primary).is_none()
                     && plan.dns_name_at(primary).is_none()
                 {
-                    self.skip(step, StepProblem::UnknownPrimary(primary));
+                    self.skip(step, TimelineStepProblem::UnknownPrimary(primary));
                 }
             }
         } else if let (Action::Sentinel(_, SentinelAction::Commands(commands)), Some(sentinel)) =
@@ -162,7 +165,7 @@ impl StepTracker {
     }
 
     /// Records the first problem of a step. A failure replaces an interruption.
-    fn fail(&mut self, step: usize, outcome: StepOutcome, problem: StepProblem) {
+    fn fail(&mut self, step: usize, outcome: StepOutcome, problem: TimelineStepProblem) {
         let status = &mut self.statuses[step];
         let is_worse = status.0 == StepOutcome::Interrupted && outcome != StepOutcome::Interrupted;
         if status.1.is_none() || is_worse {
@@ -171,7 +174,7 @@ impl StepTracker {
     }
 
     /// Ends the operations of `process` without success.
-    fn abandon(&mut self, process: InstanceId, problem: StepProblem) {
+    fn abandon(&mut self, process: InstanceId, problem: TimelineStepProblem) {
         while let Some(index) = self.operations.iter().position(|it| it.process == process) {
             let operation = self.operations.remove(index);
             self.fail(operation.step, operation.outcome(), problem);
@@ -213,10 +216,10 @@ impl StepTracker {
             ServerEvent::Failover { how, .. } => match how {
                 FailoverEnd::Aborted => {
                     self.disturb();
-                    self.abandon(process, StepProblem::FailoverEnded(how));
+                    self.abandon(process, TimelineStepProblem::FailoverEnded(how));
                 }
                 FailoverEnd::TimedOut | FailoverEnd::Rejected => {
-                    self.abandon(process, StepProblem::FailoverEnded(how));
+                    self.abandon(process, TimelineStepProblem::FailoverEnded(how));
                 }
                 FailoverEnd::Success => self.operations.retain(|it| it.process != process),
                 FailoverEnd::Underway | FailoverEnd::Forced => {}
@@ -228,7 +231,10 @@ impl StepTracker {
             }
             ServerEvent::Cluster(ClusterEvent::ManualFailoverEnded {
                 how: ManualFailoverEnd::TimedOut,
-            }) => self.abandon(process, StepProblem::FailoverEnded(FailoverEnd::TimedOut)),
+            }) => self.abandon(
+                process,
+                TimelineStepProblem::FailoverEnded(FailoverEnd::TimedOut),
+            ),
             ServerEvent::Cluster(ClusterEvent::SlotMigration { step, peer, .. }) => {
                 if step == MigrationStep::Succeeds {
                     let ends = [process, InstanceId::Node(peer)];
@@ -239,7 +245,7 @@ impl StepTracker {
                     if why == MigrationFailure::Cancelled {
                         self.disturb();
                     }
-                    self.abandon(process, StepProblem::MigrationFailed(why));
+                    self.abandon(process, TimelineStepProblem::MigrationFailed(why));
                 }
             }
             ServerEvent::Cluster(_)
@@ -265,7 +271,7 @@ impl StepTracker {
         let OperatorRequest { step, command, .. } = self.requests.remove(index);
         if is_error {
             self.operations.retain(|it| it.step != step);
-            let problem = StepProblem::Rejected(node, command, reply);
+            let problem = TimelineStepProblem::Rejected(node, command, reply);
             self.fail(step, StepOutcome::Rejected, problem);
         }
     }
@@ -282,14 +288,17 @@ impl StepTracker {
                 self.fail(
                     step,
                     StepOutcome::Rejected,
-                    StepProblem::Refused(sentinel, note),
+                    TimelineStepProblem::Refused(sentinel, note),
                 );
             }
         } else if note.aborts_failover() {
-            self.abandon(process, StepProblem::SentinelAborted(sentinel, note));
+            self.abandon(
+                process,
+                TimelineStepProblem::SentinelAborted(sentinel, note),
+            );
         } else if matches!(note, SentinelEvent::Dies | SentinelEvent::HostDown) {
             self.dead_sentinels.push(sentinel);
-            self.abandon(process, StepProblem::Died(process));
+            self.abandon(process, TimelineStepProblem::Died(process));
         } else if note == SentinelEvent::StartsAgain {
             self.dead_sentinels.retain(|dead| *dead != sentinel);
         }
@@ -298,7 +307,7 @@ impl StepTracker {
     fn node_died(&mut self, node: NodeId) {
         let process = InstanceId::Node(node);
         self.roles[usize::from(node.0)] = None;
-        self.abandon(process, StepProblem::Died(process));
+        self.abandon(process, TimelineStepProblem::Died(process));
         while let Some(index) = self.requests.iter().position(|it| it.node == node) {
             let request = self.requests.remove(index);
             // A successful SHUTDOWN has no reply.
@@ -306,7 +315,7 @@ impl StepTracker {
                 self.fail(
                     request.step,
                     StepOutcome::Interrupted,
-                    StepProblem::Died(process),
+                    TimelineStepProblem::Died(process),
                 );
             }
         }
@@ -317,17 +326,21 @@ impl StepTracker {
         for step in untriggered {
             self.statuses[step] = (
                 StepOutcome::NeverTriggered,
-                Some(StepProblem::NeverTriggered),
+                Some(TimelineStepProblem::NeverTriggered),
             );
         }
         while let Some(request) = self.requests.pop() {
             if !request.command.kind().flags().any(Flags::BLOCKING) {
-                let problem = StepProblem::Unanswered(request.node, request.command);
+                let problem = TimelineStepProblem::Unanswered(request.node, request.command);
                 self.fail(request.step, StepOutcome::Unfinished, problem);
             }
         }
         while let Some(operation) = self.operations.pop() {
-            self.fail(operation.step, operation.outcome(), StepProblem::InProgress);
+            self.fail(
+                operation.step,
+                operation.outcome(),
+                TimelineStepProblem::InProgress,
+            );
         }
     }
 

@@ -1,6 +1,6 @@
 //! Descriptions of timeline steps and of their problems.
 
-use crate::world::steps::StepProblem;
+use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
     Action, PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, Trigger, TriggerMessage,
@@ -92,47 +92,57 @@ fn command(plan: &Plan, command: Command) -> String {
 }
 
 /// Explains a problem of the step at `index`, and names the fix where there is an obvious one.
-pub(super) fn problem(plan: &Plan, index: usize, problem: StepProblem) -> String {
+pub(super) fn problem(plan: &Plan, index: usize, problem: TimelineStepProblem) -> String {
     let names = plan.names();
     let process = |process| process_name(plan, process);
     match problem {
-        StepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
-        StepProblem::NotReached => "The run ended before the step was due.".to_owned(),
-        StepProblem::AfterHealing => format!(
+        TimelineStepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
+        TimelineStepProblem::NotReached => "The run ended before the step was due.".to_owned(),
+        TimelineStepProblem::AfterHealing => format!(
             "The fault was due after phases.faults_until ({}). Raise that setting.",
             plan.limits.heal_at
         ),
-        StepProblem::NotRunning(dead) => format!("{} was not running.", process(dead)),
-        StepProblem::AlreadyRunning(alive) => format!("{} was still running.", process(alive)),
-        StepProblem::StillBooting(node) => format!("{} was still booting.", names.node(node)),
-        StepProblem::HostIsDown(node) => format!("The host of {} was down.", names.node(node)),
-        StepProblem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
-        StepProblem::UnknownPrimary(address) => unknown_address(plan, address),
-        StepProblem::Rejected(node, command, reply) => rejected(plan, node, command, reply),
-        StepProblem::Refused(sentinel, note) => {
+        TimelineStepProblem::NotRunning(dead) => format!("{} was not running.", process(dead)),
+        TimelineStepProblem::AlreadyRunning(alive) => {
+            format!("{} was still running.", process(alive))
+        }
+        TimelineStepProblem::StillBooting(node) => {
+            format!("{} was still booting.", names.node(node))
+        }
+        TimelineStepProblem::HostIsDown(node) => {
+            format!("The host of {} was down.", names.node(node))
+        }
+        TimelineStepProblem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
+        TimelineStepProblem::UnknownPrimary(address) => unknown_address(plan, address),
+        TimelineStepProblem::Rejected(node, command, reply) => rejected(plan, node, command, reply),
+        TimelineStepProblem::Refused(sentinel, note) => {
             let error = note.name().trim_start_matches('-');
             format!("{} answered \"{error}\".", names.sentinel(sentinel))
         }
-        StepProblem::Unanswered(node, command) => format!(
+        TimelineStepProblem::Unanswered(node, command) => format!(
             "{} had not completed {} when the run ended.",
             names.node(node),
             command.kind().name()
         ),
-        StepProblem::Died(dead) => {
+        TimelineStepProblem::Died(dead) => {
             format!("{} went down before the step completed.", process(dead))
         }
-        StepProblem::FailoverEnded(FailoverEnd::TimedOut) => "The failover timed out.".to_owned(),
-        StepProblem::FailoverEnded(FailoverEnd::Rejected) => {
+        TimelineStepProblem::FailoverEnded(FailoverEnd::TimedOut) => {
+            "The failover timed out.".to_owned()
+        }
+        TimelineStepProblem::FailoverEnded(FailoverEnd::Rejected) => {
             "The target rejected PSYNC FAILOVER, or the link to it broke.".to_owned()
         }
-        StepProblem::FailoverEnded(_) => "The failover was aborted.".to_owned(),
-        StepProblem::SentinelAborted(sentinel, note) => format!(
+        TimelineStepProblem::FailoverEnded(_) => "The failover was aborted.".to_owned(),
+        TimelineStepProblem::SentinelAborted(sentinel, note) => format!(
             "{} aborted the failover ({}).",
             names.sentinel(sentinel),
             note.name()
         ),
-        StepProblem::MigrationFailed(why) => format!("The migration failed: {}.", why.describe()),
-        StepProblem::InProgress => format!(
+        TimelineStepProblem::MigrationFailed(why) => {
+            format!("The migration failed: {}.", why.describe())
+        }
+        TimelineStepProblem::InProgress => format!(
             "The step had not completed when the run ended (phases.load_until is {}).",
             plan.limits.load_until
         ),

@@ -12,8 +12,9 @@ const MIN_EXPONENT: u32 = 20;
 
 /// Up to `MAX` sums over equal intervals of virtual time, starting at time zero.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "RawBins")]
-pub struct Bins<const MAX: usize> {
+#[serde(try_from = "UnvalidatedTimeBins")]
+#[serde(rename = "Bins")]
+pub struct TimeBins<const MAX: usize> {
     /// The base-2 logarithm of the width in nanoseconds.
     exponent: u32,
     /// The last one is never zero.
@@ -23,15 +24,16 @@ pub struct Bins<const MAX: usize> {
 /// The serialized form, before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct RawBins {
+#[serde(rename = "RawBins")]
+struct UnvalidatedTimeBins {
     exponent: u32,
     sums: Vec<u64>,
 }
 
-impl<const MAX: usize> TryFrom<RawBins> for Bins<MAX> {
+impl<const MAX: usize> TryFrom<UnvalidatedTimeBins> for TimeBins<MAX> {
     type Error = String;
 
-    fn try_from(raw: RawBins) -> Result<Self, String> {
+    fn try_from(raw: UnvalidatedTimeBins) -> Result<Self, String> {
         if !(MIN_EXPONENT..u64::BITS).contains(&raw.exponent) || raw.sums.len() > MAX {
             return Err(format!(
                 "{} bins of 2^{} ns: expected at most {MAX} of 2^{MIN_EXPONENT} or more",
@@ -39,23 +41,23 @@ impl<const MAX: usize> TryFrom<RawBins> for Bins<MAX> {
                 raw.exponent
             ));
         }
-        Ok(Bins {
+        Ok(TimeBins {
             exponent: raw.exponent,
             sums: raw.sums,
         })
     }
 }
 
-impl<const MAX: usize> Default for Bins<MAX> {
+impl<const MAX: usize> Default for TimeBins<MAX> {
     fn default() -> Self {
-        Bins {
+        TimeBins {
             exponent: MIN_EXPONENT,
             sums: Vec::new(),
         }
     }
 }
 
-impl<const MAX: usize> Bins<MAX> {
+impl<const MAX: usize> TimeBins<MAX> {
     /// Adds `count` to the bin that contains `at`.
     #[inline]
     pub fn add(&mut self, at: Time, count: u64) {
@@ -81,7 +83,7 @@ impl<const MAX: usize> Bins<MAX> {
     }
 
     /// Adds the sums of `other`.
-    pub fn merge(&mut self, other: &Bins<MAX>) {
+    pub fn merge(&mut self, other: &TimeBins<MAX>) {
         self.coarsen(other.exponent);
         let narrower = self.exponent - other.exponent;
         for (index, sum) in other.sums.iter().enumerate() {
@@ -141,8 +143,8 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn of(times: impl IntoIterator<Item = u64>) -> Bins<8> {
-        let mut bins = Bins::default();
+    fn of(times: impl IntoIterator<Item = u64>) -> TimeBins<8> {
+        let mut bins = TimeBins::default();
         for time in times {
             bins.add(Time(time), 1);
         }
@@ -170,7 +172,7 @@ mod tests {
 
         #[test]
         fn spreading_an_interval_preserves_its_length(from in 0u64..1 << 30, long in 0u64..1 << 30) {
-            let mut bins = Bins::<8>::default();
+            let mut bins = TimeBins::<8>::default();
             bins.spread(Time(from), Time(from + long));
             prop_assert_eq!(bins.sums().iter().sum::<u64>(), long);
         }
@@ -190,7 +192,7 @@ mod tests {
             r#"{"exponent": 64, "sums": []}"#,
             r#"{"exponent": 20, "sums": [1,1,1,1,1,1,1,1,1]}"#,
         ] {
-            assert!(serde_json::from_str::<Bins<8>>(text).is_err(), "{text}");
+            assert!(serde_json::from_str::<TimeBins<8>>(text).is_err(), "{text}");
         }
     }
 }

@@ -10,32 +10,34 @@ const MAX: usize = 128;
 /// Counts of values by magnitude. Zero and one have buckets of their own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<u64>", into = "Vec<u64>")]
-pub struct Buckets {
+#[serde(rename = "Buckets")]
+pub struct LogHistogram {
     /// The last one is never zero.
     counts: Vec<u64>,
 }
 
-impl From<Buckets> for Vec<u64> {
-    fn from(buckets: Buckets) -> Vec<u64> {
+impl From<LogHistogram> for Vec<u64> {
+    fn from(buckets: LogHistogram) -> Vec<u64> {
         buckets.counts
     }
 }
 
-impl TryFrom<Vec<u64>> for Buckets {
+impl TryFrom<Vec<u64>> for LogHistogram {
     type Error = String;
 
-    fn try_from(counts: Vec<u64>) -> Result<Buckets, String> {
+    fn try_from(counts: Vec<u64>) -> Result<LogHistogram, String> {
         if counts.len() > MAX {
             return Err(format!("{} buckets: expected at most {MAX}", counts.len()));
         }
-        Ok(Buckets { counts })
+        Ok(LogHistogram { counts })
     }
 }
 
 /// The number of values in the range `from..to`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Bucket {
+#[serde(rename = "Bucket")]
+pub struct HistogramBucket {
     /// The lower bound, inclusive.
     pub from: u64,
     /// The upper bound, exclusive.
@@ -44,7 +46,7 @@ pub struct Bucket {
     pub count: u64,
 }
 
-impl Buckets {
+impl LogHistogram {
     /// Counts a value.
     #[inline]
     pub fn add(&mut self, value: u64) {
@@ -56,7 +58,7 @@ impl Buckets {
     }
 
     /// Adds the counts of `other`.
-    pub fn merge(&mut self, other: &Buckets) {
+    pub fn merge(&mut self, other: &LogHistogram) {
         if self.counts.len() < other.counts.len() {
             self.counts.resize(other.counts.len(), 0);
         }
@@ -71,9 +73,9 @@ impl Buckets {
     }
 
     /// Returns the non-empty buckets in ascending order.
-    pub fn report(&self) -> Vec<Bucket> {
+    pub fn report(&self) -> Vec<HistogramBucket> {
         let used = self.counts.iter().enumerate().filter(|(_, n)| **n > 0);
-        used.map(|(index, count)| Bucket {
+        used.map(|(index, count)| HistogramBucket {
             from: lowest(index),
             to: lowest(index + 1),
             count: *count,
@@ -119,8 +121,8 @@ mod tests {
 
     #[test]
     fn counts_add_up() {
-        let mut buckets = Buckets::default();
-        let mut others = Buckets::default();
+        let mut buckets = LogHistogram::default();
+        let mut others = LogHistogram::default();
         for value in [0, 0, 1, 5] {
             buckets.add(value);
         }

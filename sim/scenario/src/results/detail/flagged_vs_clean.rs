@@ -28,7 +28,7 @@ struct ValueCounts(BTreeMap<u64, u64>);
 /// A comparison of one figure between flagged and clean runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "FigureApart", deny_unknown_fields)]
-pub struct FigureContrast {
+pub struct FlaggedCleanContrast {
     /// The figure's name, as in `rebound compare`.
     pub figure: String,
     /// The median of flagged runs, to within 1%.
@@ -69,10 +69,10 @@ impl FlaggedVsClean {
     }
 
     /// Returns the comparisons, sorted by name. It is empty unless there are runs of both verdicts.
-    pub fn report(&self) -> Vec<FigureContrast> {
+    pub fn report(&self) -> Vec<FlaggedCleanContrast> {
         let both = self.0.iter().filter_map(|(figure, groups)| {
             let VerdictGroups { flagged, clean } = groups;
-            Some(FigureContrast {
+            Some(FlaggedCleanContrast {
                 figure: figure.clone(),
                 flagged_p50: flagged.median()?,
                 clean_p50: clean.median()?,

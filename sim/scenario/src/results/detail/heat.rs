@@ -6,36 +6,38 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::bins::Bins;
+use super::bins::TimeBins;
 
 /// The maximum number of rows, and of columns.
 const MAX: usize = 64;
 
 /// The time bins of one run.
-pub type RunBins = Bins<MAX>;
+pub type RunBins = TimeBins<MAX>;
 
 /// Redirects by range of seeds and time. A row covers a power of two of seeds, which doubles
 /// whenever there would be too many rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct HeatTally {
+#[serde(rename = "HeatTally")]
+pub struct RedirectHeatMapTally {
     /// The base-2 logarithm of the seeds per row.
     exponent: u32,
     /// Keyed by `seed >> exponent`.
-    rows: BTreeMap<u64, RowTally>,
+    rows: BTreeMap<u64, HeatMapRowTally>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct RowTally {
+#[serde(rename = "RowTally")]
+struct HeatMapRowTally {
     runs: u64,
     redirects: RunBins,
     /// The highest number of redirects in a run, and the lowest seed that has it.
     most: Option<(u64, Reverse<u64>)>,
 }
 
-impl RowTally {
-    fn merge(&mut self, other: &RowTally) {
+impl HeatMapRowTally {
+    fn merge(&mut self, other: &HeatMapRowTally) {
         self.runs += other.runs;
         self.redirects.merge(&other.redirects);
         self.most = self.most.max(other.most);
@@ -51,13 +53,14 @@ pub struct HeatMap {
     /// The virtual time that one column covers, in nanoseconds. It is a power of two.
     pub column_ns: u64,
     /// The rows that have a run, lowest seeds first; at most 64.
-    pub rows: Vec<HeatRow>,
+    pub rows: Vec<HeatMapRow>,
 }
 
 /// The redirects of a range of seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct HeatRow {
+#[serde(rename = "HeatRow")]
+pub struct HeatMapRow {
     /// The first seed of the range, as a decimal string, even if it was not run.
     pub from: String,
     /// The number of runs.
@@ -69,10 +72,10 @@ pub struct HeatRow {
     pub redirects: Vec<u64>,
 }
 
-impl HeatTally {
+impl RedirectHeatMapTally {
     /// Adds a run.
     pub fn add(&mut self, seed: u64, redirects: &RunBins) {
-        let row = RowTally {
+        let row = HeatMapRowTally {
             runs: 1,
             redirects: redirects.clone(),
             most: Some((redirects.sums().iter().sum(), Reverse(seed))),
@@ -85,7 +88,7 @@ impl HeatTally {
     }
 
     /// Adds the runs of `other`.
-    pub fn merge(&mut self, mut other: HeatTally) {
+    pub fn merge(&mut self, mut other: RedirectHeatMapTally) {
         let exponent = self.exponent.max(other.exponent);
         self.coarsen(exponent);
         other.coarsen(exponent);
@@ -124,10 +127,10 @@ impl HeatTally {
         let Some(widest) = widest else {
             return HeatMap::default();
         };
-        let row = |(key, row): (&u64, &RowTally)| {
+        let row = |(key, row): (&u64, &HeatMapRowTally)| {
             let mut redirects = row.redirects.clone();
             redirects.coarsen(widest);
-            HeatRow {
+            HeatMapRow {
                 from: key.checked_shl(self.exponent).unwrap_or(0).to_string(),
                 runs: row.runs,
                 worst_seed: row
@@ -157,7 +160,7 @@ mod tests {
 
     #[test]
     fn rows_widen_to_span_all_seeds() {
-        let mut heat = HeatTally::default();
+        let mut heat = RedirectHeatMapTally::default();
         for seed in 100..164 {
             heat.add(seed, &run(1));
         }
@@ -173,7 +176,7 @@ mod tests {
 
     #[test]
     fn the_farthest_seeds_still_fit() {
-        let mut heat = HeatTally::default();
+        let mut heat = RedirectHeatMapTally::default();
         heat.add(0, &run(5));
         heat.add(u64::MAX, &run(5));
         let map = heat.report();

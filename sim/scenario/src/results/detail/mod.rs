@@ -11,28 +11,29 @@ mod heat;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use bins::Bins;
-pub use buckets::{Bucket, Buckets};
-pub use flagged_vs_clean::{FigureContrast, FlaggedVsClean};
-pub use heat::{HeatMap, HeatRow, HeatTally, RunBins};
+pub use bins::TimeBins;
+pub use buckets::{HistogramBucket, LogHistogram};
+pub use flagged_vs_clean::{FlaggedCleanContrast, FlaggedVsClean};
+pub use heat::{HeatMap, HeatMapRow, RedirectHeatMapTally, RunBins};
 
 /// The distributions of a set of runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct DetailTally {
+#[serde(rename = "DetailTally")]
+pub struct SweepDetailTally {
     /// Completed commands by their number of redirects.
-    pub chains: Buckets,
+    pub chains: LogHistogram,
     /// Completed commands by their number of bounces.
-    pub bounces: Buckets,
+    pub bounces: LogHistogram,
     /// Redirects by seed and time.
-    pub redirects: HeatTally,
+    pub redirects: RedirectHeatMapTally,
     /// The figures of flagged and of clean runs.
     pub apart: FlaggedVsClean,
 }
 
-impl DetailTally {
+impl SweepDetailTally {
     /// Adds the runs of `other`.
-    pub fn merge(&mut self, other: DetailTally) {
+    pub fn merge(&mut self, other: SweepDetailTally) {
         self.chains.merge(&other.chains);
         self.bounces.merge(&other.bounces);
         self.redirects.merge(other.redirects);
@@ -40,8 +41,8 @@ impl DetailTally {
     }
 
     /// Builds the report. The argument holds the read and write outages of all clients.
-    pub(super) fn report(&self, [reads, writes]: [Buckets; 2]) -> DetailReport {
-        DetailReport {
+    pub(super) fn report(&self, [reads, writes]: [LogHistogram; 2]) -> SweepDetailReport {
+        SweepDetailReport {
             chains: self.chains.report(),
             bounces: self.bounces.report(),
             read_outages_ns: reads.report(),
@@ -55,21 +56,22 @@ impl DetailTally {
 /// The part of a sweep's report that `--detail` adds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct DetailReport {
+#[serde(rename = "DetailReport")]
+pub struct SweepDetailReport {
     /// Completed commands by their number of redirects.
-    pub chains: Vec<Bucket>,
+    pub chains: Vec<HistogramBucket>,
     /// Completed commands by their number of bounces.
-    pub bounces: Vec<Bucket>,
+    pub bounces: Vec<HistogramBucket>,
     /// Clients of all runs by their longest read outage, in nanoseconds. A client without an outage
     /// counts as zero.
-    pub read_outages_ns: Vec<Bucket>,
+    pub read_outages_ns: Vec<HistogramBucket>,
     /// Clients of all runs by their longest write outage, in nanoseconds.
-    pub write_outages_ns: Vec<Bucket>,
+    pub write_outages_ns: Vec<HistogramBucket>,
     /// Redirects by seed and time.
     pub redirects: HeatMap,
     /// Each figure in flagged and in clean runs. Empty unless there are runs of both verdicts.
     #[serde(default)]
-    pub apart: Vec<FigureContrast>,
+    pub apart: Vec<FlaggedCleanContrast>,
 }
 
 #[cfg(test)]
@@ -80,8 +82,8 @@ mod tests {
 
     type Run = (u64, Vec<u64>);
 
-    fn detail<'a>(runs: impl IntoIterator<Item = &'a Run>) -> DetailTally {
-        let mut detail = DetailTally::default();
+    fn detail<'a>(runs: impl IntoIterator<Item = &'a Run>) -> SweepDetailTally {
+        let mut detail = SweepDetailTally::default();
         for (seed, times) in runs {
             let mut bins = RunBins::default();
             for time in times {
@@ -109,18 +111,18 @@ mod tests {
             let part = |k| detail(runs.iter().zip(&keys).filter(|(_, key)| **key == k).map(|(r, _)| r));
             let mut parts: Vec<_> = (0..4).map(part).collect();
             parts.rotate_left(turn);
-            let mut left = DetailTally::default();
+            let mut left = SweepDetailTally::default();
             for part in parts.clone() {
                 left.merge(part);
             }
             prop_assert_eq!(&left, &whole);
-            let right = parts.into_iter().rev().fold(DetailTally::default(), |sum, mut part| {
+            let right = parts.into_iter().rev().fold(SweepDetailTally::default(), |sum, mut part| {
                 part.merge(sum);
                 part
             });
             prop_assert_eq!(&right, &whole);
             let text = serde_json::to_string(&whole).expect("serializable");
-            prop_assert_eq!(serde_json::from_str::<DetailTally>(&text).expect("readable"), whole);
+            prop_assert_eq!(serde_json::from_str::<SweepDetailTally>(&text).expect("readable"), whole);
         }
     }
 

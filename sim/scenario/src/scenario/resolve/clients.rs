@@ -4,11 +4,11 @@ use super::names::NameTable;
 use super::nodes::first_primary;
 use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
-use crate::scenario::format::GroupSection;
+use crate::scenario::format::ClientGroupSection;
 use crate::scenario::plan::{ClientGroup, NodePlan};
-use crate::scenario::string_or_object::PolicyChoice;
-use rebound_client::{ClientSpec, PRESETS, Pace, Policy, Workload, check_in_cluster};
-use rebound_engine::{Duration, Limits, Time};
+use crate::scenario::string_or_object::ClientPolicySpec;
+use rebound_client::{ClientSpec, PRESETS, Policy, Workload, WorkloadPace, check_in_cluster};
+use rebound_engine::{Duration, RunLimits, Time};
 use rebound_server::text::no_such;
 use rebound_server::valkey::AddressBook;
 use rebound_server::valkey::codec::KEYS;
@@ -20,10 +20,10 @@ const MAX_OPEN: u64 = 10_000_000;
 const MAX_WEIGHT: u64 = 1_000_000;
 
 pub fn groups(
-    written: &[GroupSection],
+    written: &[ClientGroupSection],
     nodes: &[NodePlan],
     names: &NameTable<'_>,
-    limits: &Limits,
+    limits: &RunLimits,
     cluster: Option<&ClusterPlan>,
 ) -> Result<Vec<ClientGroup>> {
     let mut groups: Vec<ClientGroup> = Vec::new();
@@ -66,10 +66,10 @@ pub fn groups(
 
 fn resolve_group(
     path: &str,
-    group: &GroupSection,
+    group: &ClientGroupSection,
     nodes: &[NodePlan],
     names: &NameTable<'_>,
-    limits: &Limits,
+    limits: &RunLimits,
     cluster: Option<&ClusterPlan>,
 ) -> Result<ClientGroup> {
     let count = group.count.unwrap_or(1);
@@ -117,11 +117,11 @@ fn resolve_group(
 
 fn resolve_policy(
     path: &str,
-    choice: Option<&PolicyChoice>,
+    choice: Option<&ClientPolicySpec>,
     cluster: Option<&ClusterPlan>,
     names: &NameTable<'_>,
 ) -> Result<Policy> {
-    let default = PolicyChoice {
+    let default = ClientPolicySpec {
         preset: match cluster {
             None => "valkey-go".to_owned(),
             Some(_) => "valkey-go-cluster".to_owned(),
@@ -188,11 +188,11 @@ fn check_policy_mode(path: &str, preset: &str, policy: &Policy, cluster: bool) -
 fn check_workload(path: &str, workload: &Workload) -> Result<()> {
     let at = |field: &str| format!("{path}.{field}");
     match workload.pace {
-        Pace::Closed { workers, think } => {
+        WorkloadPace::Closed { workers, think } => {
             check::between(at("pace.closed.workers"), workers, 1, u16::MAX.into())?;
             check::not_longer_than_a_run(at("pace.closed.think"), think)?;
         }
-        Pace::Open { every, max_open } => {
+        WorkloadPace::Open { every, max_open } => {
             check::positive(at("pace.open.every"), every)?;
             check::between(at("pace.open.max_open"), max_open, 1, u16::MAX.into())?;
         }

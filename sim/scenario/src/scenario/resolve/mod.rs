@@ -26,11 +26,11 @@ pub(super) use self::network::is_default_latency;
 
 use self::names::NameTable;
 use super::error::FieldError;
-use super::format::{Budget, Phases, ScenarioFile, TieBreakSpec};
+use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile, TieBreakSpec};
 use super::live_support::live_obstacles;
 use super::plan::Plan;
 use super::string_or_object::BehaviourName;
-use rebound_engine::{Duration, Fallback, Limits, TieBreak, Time};
+use rebound_engine::{Duration, ReplayFallback, RunLimits, TieBreak, Time};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -115,7 +115,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         faults,
         limits,
         choices: scenario.choices.clone().map(Arc::new),
-        unnamed: Fallback::Calm,
+        unnamed: ReplayFallback::Calm,
         tie_break: match scenario.tie_break {
             TieBreakSpec::Fifo => TieBreak::Fifo,
             TieBreakSpec::Seeded => TieBreak::Seeded,
@@ -155,7 +155,7 @@ fn check_memory(plan: &Plan) -> Result<()> {
     ))
 }
 
-fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
+fn limits(phases: &RunPhasesSection, budget: &RunBudgetSection) -> Result<RunLimits> {
     let faults_until = phases.faults_until.unwrap_or_else(|| {
         let default = Duration::secs(5);
         phases.load_until.map_or(default, |load| default.min(load))
@@ -185,7 +185,7 @@ fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
     check::between("budget.max_backlog", max_backlog, 1, MAX_BACKLOG)?;
     let max_memory = budget.max_memory.unwrap_or(DEFAULT_MEMORY);
     check::between("budget.max_memory", max_memory, 1, MAX_MEMORY)?;
-    Ok(Limits {
+    Ok(RunLimits {
         heal_at: Time::ZERO + faults_until,
         load_until: Time::ZERO + load_until,
         deadline: Time::ZERO + deadline,

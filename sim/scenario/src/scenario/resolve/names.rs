@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::sentinel::DEFAULT_SENTINELS;
 use super::{FieldError, Result, check};
 use crate::scenario::format::ScenarioFile;
-use crate::scenario::plan::{SENTINEL, Selector};
-use crate::scenario::string_or_object::{BehaviourName, Ends, NameList};
+use crate::scenario::plan::{HostSelector, SENTINEL};
+use crate::scenario::string_or_object::{BehaviourName, NameList, PathEndHosts};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::text::{no_such, quoted};
 use rebound_server::valkey::behaviour_named;
@@ -172,12 +172,12 @@ impl<'s> NameTable<'s> {
     }
 
     /// Resolves the name of a host or of a set of hosts.
-    fn hosts(&self, path: impl Into<String>, name: &str) -> Result<Selector> {
+    fn hosts(&self, path: impl Into<String>, name: &str) -> Result<HostSelector> {
         match name {
-            "all" => return Ok(Selector::All),
-            "nodes" => return Ok(Selector::Nodes),
-            "clients" => return Ok(Selector::Clients),
-            "bus" if self.cluster => return Ok(Selector::Bus),
+            "all" => return Ok(HostSelector::All),
+            "nodes" => return Ok(HostSelector::Nodes),
+            "clients" => return Ok(HostSelector::Clients),
+            "bus" if self.cluster => return Ok(HostSelector::Bus),
             _ => {}
         }
         let path = path.into();
@@ -192,19 +192,19 @@ impl<'s> NameTable<'s> {
             );
         }
         if on_the_bus {
-            return self.node(path, host).map(Selector::BusOf);
+            return self.node(path, host).map(HostSelector::BusOf);
         }
         if let Some(node) = self.find_node(name) {
-            return Ok(Selector::Node(node));
+            return Ok(HostSelector::Node(node));
         }
         if let Some(group) = self.groups.iter().position(|group| *group == name) {
-            return Ok(Selector::Group(group));
+            return Ok(HostSelector::Group(group));
         }
         if let Some(sentinel) = self.sentinel(name) {
-            return Ok(Selector::Sentinel(sentinel));
+            return Ok(HostSelector::Sentinel(sentinel));
         }
         if !self.sentinels.is_empty() && name == SENTINEL {
-            return Ok(Selector::Sentinels);
+            return Ok(HostSelector::Sentinels);
         }
         let sentinels: Vec<&str> = self.sentinels.iter().map(String::as_str).collect();
         let sets = SETS.iter().filter(|set| self.cluster || **set != "bus");
@@ -220,10 +220,10 @@ impl<'s> NameTable<'s> {
     pub fn ends(
         &self,
         path: &str,
-        from: &Ends,
-        to: &Ends,
+        from: &PathEndHosts,
+        to: &PathEndHosts,
         both_ways: bool,
-    ) -> Result<Vec<(Selector, Selector)>> {
+    ) -> Result<Vec<(HostSelector, HostSelector)>> {
         let opens = self.end(&format!("{path}.from"), from)?;
         let accepts = self.end(&format!("{path}.to"), to)?;
         let number = opens.len() * accepts.len();
@@ -250,7 +250,7 @@ impl<'s> NameTable<'s> {
     }
 
     /// Resolves one end of a set of paths.
-    fn end(&self, path: &str, end: &Ends) -> Result<Vec<Selector>> {
+    fn end(&self, path: &str, end: &PathEndHosts) -> Result<Vec<HostSelector>> {
         match &end.0[..] {
             [] => Err(FieldError::new(
                 path,
@@ -289,14 +289,14 @@ fn check_numbers(scenario: &ScenarioFile) -> Result<()> {
 
 /// Returns the reason why `opens` never connects to `accepts`, which the scenario calls `name`.
 fn why_unconnected(
-    opens: Selector,
-    accepts: Selector,
+    opens: HostSelector,
+    accepts: HostSelector,
     name: &str,
     both_ways: bool,
 ) -> Option<String> {
     let one = matches!(
         opens,
-        Selector::Node(_) | Selector::BusOf(_) | Selector::Sentinel(_)
+        HostSelector::Node(_) | HostSelector::BusOf(_) | HostSelector::Sentinel(_)
     );
     if opens == accepts && one {
         return Some(format!(
@@ -326,15 +326,15 @@ enum HostKind {
     Nodes,
 }
 
-fn kind_of(hosts: Selector) -> HostKind {
+fn kind_of(hosts: HostSelector) -> HostKind {
     match hosts {
-        Selector::Clients | Selector::Group(_) => HostKind::Clients,
-        Selector::Sentinels | Selector::Sentinel(_) => HostKind::Sentinels,
-        Selector::All
-        | Selector::Nodes
-        | Selector::Node(_)
-        | Selector::Bus
-        | Selector::BusOf(_) => HostKind::Nodes,
+        HostSelector::Clients | HostSelector::Group(_) => HostKind::Clients,
+        HostSelector::Sentinels | HostSelector::Sentinel(_) => HostKind::Sentinels,
+        HostSelector::All
+        | HostSelector::Nodes
+        | HostSelector::Node(_)
+        | HostSelector::Bus
+        | HostSelector::BusOf(_) => HostKind::Nodes,
     }
 }
 

@@ -2,16 +2,16 @@
 
 use super::names::NameTable;
 use super::{FieldError, Result, check};
-use crate::scenario::format::{NetworkSection, Tcp};
-use crate::scenario::plan::{NetworkPlan, PathPlan, Selector};
-use crate::scenario::string_or_object::{Latency, Shape};
+use crate::scenario::format::{NetworkSection, TcpTimersSection};
+use crate::scenario::plan::{HostSelector, NetworkPlan, PathPlan};
+use crate::scenario::string_or_object::{DelayDistributionShape, Latency};
 use rebound_engine::{Distribution, Duration, Probability};
 use rebound_net::{PathProfile, TcpTimers};
 
 const MAX_PATHS: usize = 1_000;
 
 /// The latency within one availability zone, where round trips take 0.2 to 0.5 ms.
-const DEFAULT_LATENCY: Shape = Shape::LogNormal {
+const DEFAULT_LATENCY: DelayDistributionShape = DelayDistributionShape::LogNormal {
     median: Duration::micros(120),
     p99: Duration::micros(400),
 };
@@ -30,8 +30,8 @@ pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<Networ
     };
     let mut profiles = vec![default];
     let mut paths = vec![PathPlan {
-        from: Selector::All,
-        to: Selector::All,
+        from: HostSelector::All,
+        to: HostSelector::All,
         forward: 0,
         backward: 0,
     }];
@@ -106,21 +106,21 @@ pub(super) fn distribution(path: &str, latency: &Latency) -> Result<Distribution
     }
 }
 
-fn shape(path: &str, shape: &Shape) -> Result<Distribution> {
+fn shape(path: &str, shape: &DelayDistributionShape) -> Result<Distribution> {
     let problem = |message| FieldError::new(path, message);
     let distribution = match shape {
-        Shape::Uniform { low, high } => {
+        DelayDistributionShape::Uniform { low, high } => {
             check::ordered(format!("{path}.uniform"), *low, *high)?;
             Distribution::Uniform {
                 low: *low,
                 high: *high,
             }
         }
-        Shape::LogNormal { median, p99 } => {
+        DelayDistributionShape::LogNormal { median, p99 } => {
             check::not_longer_than_a_run(format!("{path}.log_normal.p99"), *p99)?;
             Distribution::log_normal(*median, *p99).map_err(problem)?
         }
-        Shape::Empirical(points) => {
+        DelayDistributionShape::Empirical(points) => {
             let points: Vec<_> = points.iter().map(|point| (point.ppm, point.is)).collect();
             Distribution::empirical(&points).map_err(problem)?
         }
@@ -134,7 +134,7 @@ const BUS_PACKET: u32 = 2_256;
 /// The size in bytes of the IP and TCP headers, with timestamps.
 const HEADERS: u32 = 52;
 
-fn tcp(written: &Tcp) -> Result<TcpTimers> {
+fn tcp(written: &TcpTimersSection) -> Result<TcpTimers> {
     let default = TcpTimers::default();
     let tcp = TcpTimers {
         rto_min: written.rto_min.unwrap_or(default.rto_min),

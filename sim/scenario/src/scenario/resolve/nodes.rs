@@ -5,7 +5,9 @@ use crate::scenario::format::{NodeSection, ScenarioFile};
 use crate::scenario::plan::NodePlan;
 use crate::scenario::string_or_object::{BehaviourName, ConfigOverrides};
 use rebound_server::text::no_such;
-use rebound_server::valkey::{AddressBook, Behaviour, ClientGuard, Config, NodeId, Parameter};
+use rebound_server::valkey::{
+    AddressBook, Behaviour, Config, NodeId, Parameter, RedirectLoopGuard,
+};
 
 /// The port of every DNS name.
 pub(crate) const DNS_NAME_PORT: u16 = 6379;
@@ -152,8 +154,8 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
 fn node_behaviour(path: String, name: &BehaviourName) -> Result<&'static Behaviour> {
     let behaviour = names::behaviour(&path, name)?;
     match behaviour.client_guard {
-        ClientGuard::AsLibrary => Ok(behaviour),
-        ClientGuard::Everywhere => Err(FieldError::new(
+        RedirectLoopGuard::AsLibrary => Ok(behaviour),
+        RedirectLoopGuard::Everywhere => Err(FieldError::new(
             path,
             "\"bounce-guard\" is a client rule: expected it in the scenario's behaviour, or in \
              a client's policy",

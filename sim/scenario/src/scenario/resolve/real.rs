@@ -6,7 +6,7 @@ use super::names::NameTable;
 use super::{FieldError, Result, check};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
 use crate::scenario::plan::{Action, Trigger};
-use crate::scenario::real::{Condition, RealPlan, ServerSetting};
+use crate::scenario::real::{RealServerCondition, RealServerPlan, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
 
@@ -171,9 +171,9 @@ fn settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
 }
 
 /// Checks every `server_config` of a scenario.
-pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealPlan> {
+pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
     let shared = settings("server_config", &scenario.server_config)?;
-    let mut plan = RealPlan::default();
+    let mut plan = RealServerPlan::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
         let own = settings(
             &format!("nodes[{index}].server_config"),
@@ -199,16 +199,16 @@ pub(super) fn trigger(
     path: &str,
     when: &TriggerSpec,
     names: &NameTable<'_>,
-    plan: &mut RealPlan,
+    plan: &mut RealServerPlan,
 ) -> Result<Option<Trigger>> {
     let kinds = [
         (
             "logs",
             &when.logs,
-            Condition::Logs as fn(String) -> Condition,
+            RealServerCondition::Logs as fn(String) -> RealServerCondition,
         ),
-        ("writes", &when.writes, Condition::Writes),
-        ("wrote", &when.wrote, Condition::Wrote),
+        ("writes", &when.writes, RealServerCondition::Writes),
+        ("wrote", &when.wrote, RealServerCondition::Wrote),
     ];
     let mut given =
         (kinds.into_iter()).filter_map(|(field, text, kind)| Some((field, text.clone()?, kind)));

@@ -5,7 +5,7 @@ use super::nodes::first_primary;
 use super::{FieldError, Result, check, network};
 use crate::scenario::format::{SentinelSection, TriggerSpec};
 use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
-use crate::scenario::string_or_object::{Latency, Shape};
+use crate::scenario::string_or_object::{DelayDistributionShape, Latency};
 use rebound_engine::Duration;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelConfig, SentinelEvent};
 use rebound_server::text::no_such;
@@ -27,13 +27,14 @@ pub fn sentinel(
     let count = written.count.unwrap_or(DEFAULT_SENTINELS);
     check::between("sentinel.count", count, 1, MAX_SENTINELS)?;
     let default = SentinelConfig::default();
-    let config_write = written
-        .config_write
-        .clone()
-        .unwrap_or(Latency::Shape(Shape::LogNormal {
-            median: Duration::millis(2),
-            p99: Duration::millis(20),
-        }));
+    let config_write =
+        written
+            .config_write
+            .clone()
+            .unwrap_or(Latency::Shape(DelayDistributionShape::LogNormal {
+                median: Duration::millis(2),
+                p99: Duration::millis(20),
+            }));
     let config = SentinelConfig {
         release: written.version.unwrap_or_default(),
         quorum: written.quorum.unwrap_or(count / 2 + 1),

@@ -4,7 +4,7 @@ use super::commands::{check_mode, open_transaction};
 use super::names::NameTable;
 use super::process::ProcessTarget;
 use super::{FieldError, Result, check, real, sentinel};
-use crate::scenario::RealPlan;
+use crate::scenario::RealServerPlan;
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaults, RoleName,
     StepSpec, TriggerSpec,
@@ -13,7 +13,7 @@ use crate::scenario::plan::{
     Action, FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget,
     StepTiming, TimelineItem, Trigger,
 };
-use rebound_engine::{Duration, Limits, Probability, Time};
+use rebound_engine::{Duration, Probability, RunLimits, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_server::valkey::codec;
@@ -29,8 +29,8 @@ pub struct Context<'k> {
     pub names: &'k NameTable<'k>,
     pub addresses: &'k mut AddressBook,
     pub sentinel: Option<&'k SentinelPlan>,
-    pub limits: &'k Limits,
-    pub real: &'k mut RealPlan,
+    pub limits: &'k RunLimits,
+    pub real: &'k mut RealServerPlan,
 }
 
 pub fn timeline(written: &[StepSpec], context: &mut Context<'_>) -> Result<Vec<TimelineItem>> {
@@ -100,7 +100,7 @@ fn timeline_item(path: &str, item: &StepSpec, context: &mut Context<'_>) -> Resu
 }
 
 /// Requires a fault to start before `faults_until`, and any other action before `load_until`.
-fn check_start(path: &str, at: Time, act: &ActionSpec, limits: &Limits) -> Result<()> {
+fn check_start(path: &str, at: Time, act: &ActionSpec, limits: &RunLimits) -> Result<()> {
     let (last, phase, reason) = if is_fault(act) {
         (limits.heal_at, "faults_until", "when everything heals")
     } else {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::scenario::plan::{Action, Selector};
+use crate::scenario::plan::{Action, HostSelector};
 use rebound_net::HostId;
 use rebound_server::valkey::{ClusterFailover, HashSlot, SetSlot};
 
@@ -149,9 +149,9 @@ fn hosts_of_the_bus_have_names() {
     assert_eq!(
         ends,
         [
-            (Selector::Bus, Selector::Bus),
-            (Selector::BusOf(node(0)), Selector::BusOf(node(2))),
-            (Selector::Nodes, Selector::Node(node(0))),
+            (HostSelector::Bus, HostSelector::Bus),
+            (HostSelector::BusOf(node(0)), HostSelector::BusOf(node(2))),
+            (HostSelector::Nodes, HostSelector::Node(node(0))),
         ]
     );
     // Four nodes, their four ends of the bus, the client.
@@ -161,11 +161,11 @@ fn hosts_of_the_bus_have_names() {
             .collect()
     };
     let of = |selector| -> Vec<u32> { selected(selector) };
-    assert_eq!(of(Selector::Bus), [4, 5, 6, 7]);
-    assert_eq!(of(Selector::BusOf(node(2))), [6]);
-    assert_eq!(of(Selector::Node(node(2))), [2, 6]);
-    assert_eq!(of(Selector::Nodes), [0, 1, 2, 3, 4, 5, 6, 7]);
-    assert_eq!(of(Selector::Clients), [8]);
+    assert_eq!(of(HostSelector::Bus), [4, 5, 6, 7]);
+    assert_eq!(of(HostSelector::BusOf(node(2))), [6]);
+    assert_eq!(of(HostSelector::Node(node(2))), [2, 6]);
+    assert_eq!(of(HostSelector::Nodes), [0, 1, 2, 3, 4, 5, 6, 7]);
+    assert_eq!(of(HostSelector::Clients), [8]);
 }
 
 #[test]

@@ -6,9 +6,9 @@ use super::A;
 use crate::sentinel::*;
 use crate::valkey::{
     Addr, AddressBook, Command, CommandKind, ErrorKind, FailoverState, InfoFields, InfoFieldsLog,
-    LinkState, MessageId, NodeSet, ReplicationStatus, Reply, Role, Tag,
+    LinkState, MessageId, NodeSet, ReplicationStatus, Reply, RequestTag, Role,
 };
-use rebound_engine::{Chooser, StreamId};
+use rebound_engine::{RandomChooser, StreamId};
 
 /// A mock node.
 pub(super) struct Node {
@@ -34,7 +34,7 @@ pub(super) struct MockSentinel {
 
 pub(super) struct Harness {
     pub(super) watchers: Vec<MockSentinel>,
-    pub(super) chooser: Chooser,
+    pub(super) chooser: RandomChooser,
     pub(super) hellos: HelloLog,
     pub(super) particulars: InfoFieldsLog,
     pub(super) now: Time,
@@ -55,7 +55,7 @@ impl Harness {
     }
 
     pub(super) fn with_sentinels(config: SentinelConfig, nodes: u16, sentinels: u8) -> Harness {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let watcher = |id| {
             let mut stream = |what: &str| chooser.stream(format!("sentinel/{id}/{what}"));
             MockSentinel {
@@ -165,7 +165,7 @@ impl Harness {
                 }
                 // An incoming connection is numbered after the Sentinel that opened it.
                 InstanceId::Sentinel(other) => {
-                    let peer = PeerSlot(id.0.into());
+                    let peer = IncomingConnSlot(id.0.into());
                     self.inputs
                         .push_back((other, Input::Request(peer, request)));
                 }
@@ -242,7 +242,7 @@ impl Harness {
             let message = Reply::Published(MessageId::of_hello(hello));
             let slot = ConnSlot::subscription(InstanceId::Node(node));
             for id in (0..self.watchers.len() as u8).map(SentinelId) {
-                let heard = Input::Reply(slot, Tag::PUSHED, message);
+                let heard = Input::Reply(slot, RequestTag::PUSHED, message);
                 self.inputs.push_back((id, heard));
             }
             return Some(Reply::Int(1));

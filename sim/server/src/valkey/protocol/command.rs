@@ -186,7 +186,7 @@ pub enum Command {
     Sentinel(SentinelQuery),
     /// An external client's command, whose arguments a [`Module`](crate::valkey::Module) stores and
     /// executes.
-    Module(CommandKind, CallId),
+    Module(CommandKind, ExternalRequestId),
 }
 
 hashed!(enum Command {
@@ -407,7 +407,7 @@ impl Command {
     }
 
     /// Returns the request's ID, if the command comes from an external client.
-    pub const fn call(self) -> Option<CallId> {
+    pub const fn call(self) -> Option<ExternalRequestId> {
         if let Command::Module(_, call) = self {
             Some(call)
         } else {
@@ -663,9 +663,9 @@ impl CommandKind {
 
 /// The ID of an external client's request, unique within a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct CallId(pub u32);
+pub struct ExternalRequestId(pub u32);
 
-hashed!(struct CallId(number));
+hashed!(struct ExternalRequestId(number));
 
 /// The options of `SHUTDOWN`.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -157,7 +157,7 @@ impl Config {
 
 /// The syntax and bounds of a parameter's value in `valkey.conf`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Syntax {
+enum ConfigValueSyntax {
     /// A number within these inclusive bounds.
     Number(u32, u32),
     /// At least this many seconds.
@@ -223,9 +223,9 @@ macro_rules! parameters {
                 }
             }
 
-            const fn syntax(self) -> Syntax {
+            const fn syntax(self) -> ConfigValueSyntax {
                 match self {
-                    $(Parameter::$parameter => Syntax::$syntax $(($($bound),*))?,)*
+                    $(Parameter::$parameter => ConfigValueSyntax::$syntax $(($($bound),*))?,)*
                 }
             }
 
@@ -300,16 +300,18 @@ impl Parameter {
     /// Returns the name and the nanoseconds of a duration's unit.
     const fn unit(self) -> Option<(&'static str, u64)> {
         match self.syntax() {
-            Syntax::Seconds(_) => Some(("seconds", 1_000_000_000)),
-            Syntax::Millis(_) => Some(("milliseconds", 1_000_000)),
-            Syntax::Number(..) | Syntax::Bytes(_) | Syntax::YesNo => None,
+            ConfigValueSyntax::Seconds(_) => Some(("seconds", 1_000_000_000)),
+            ConfigValueSyntax::Millis(_) => Some(("milliseconds", 1_000_000)),
+            ConfigValueSyntax::Number(..)
+            | ConfigValueSyntax::Bytes(_)
+            | ConfigValueSyntax::YesNo => None,
         }
     }
 
     fn format(self, value: u64) -> String {
         match (self.syntax(), value) {
-            (Syntax::YesNo, 0) => "no".to_owned(),
-            (Syntax::YesNo, _) => "yes".to_owned(),
+            (ConfigValueSyntax::YesNo, 0) => "no".to_owned(),
+            (ConfigValueSyntax::YesNo, _) => "yes".to_owned(),
             (_, _) => value.to_string(),
         }
     }
@@ -338,14 +340,16 @@ impl ConfigSetting {
             number.checked_mul(unit)
         };
         let value = match syntax {
-            Syntax::YesNo if text.eq_ignore_ascii_case("yes") => Some(1),
-            Syntax::YesNo if text.eq_ignore_ascii_case("no") => Some(0),
-            Syntax::YesNo => None,
-            Syntax::Number(min, max) => number(text, 1).filter(|value| (min..=max).contains(value)),
-            Syntax::Seconds(min) | Syntax::Millis(min) => {
+            ConfigValueSyntax::YesNo if text.eq_ignore_ascii_case("yes") => Some(1),
+            ConfigValueSyntax::YesNo if text.eq_ignore_ascii_case("no") => Some(0),
+            ConfigValueSyntax::YesNo => None,
+            ConfigValueSyntax::Number(min, max) => {
+                number(text, 1).filter(|value| (min..=max).contains(value))
+            }
+            ConfigValueSyntax::Seconds(min) | ConfigValueSyntax::Millis(min) => {
                 number(text, 1).filter(|value| *value >= min)
             }
-            Syntax::Bytes(min) => {
+            ConfigValueSyntax::Bytes(min) => {
                 let text = text.to_ascii_lowercase();
                 let units = [("kb", 1 << 10), ("mb", 1 << 20), ("gb", 1 << 30)];
                 let with_unit = units
@@ -356,12 +360,12 @@ impl ConfigSetting {
             }
         };
         let expected = || match syntax {
-            Syntax::YesNo => "yes or no".to_owned(),
-            Syntax::Number(min, u32::MAX) => format!("a number, at least {min}"),
-            Syntax::Number(min, max) => format!("a number from {min} to {max}"),
-            Syntax::Seconds(min) => format!("seconds, at least {min}"),
-            Syntax::Millis(min) => format!("milliseconds, at least {min}"),
-            Syntax::Bytes(_) => "bytes, such as 16384 or 1mb, below 4gb".to_owned(),
+            ConfigValueSyntax::YesNo => "yes or no".to_owned(),
+            ConfigValueSyntax::Number(min, u32::MAX) => format!("a number, at least {min}"),
+            ConfigValueSyntax::Number(min, max) => format!("a number from {min} to {max}"),
+            ConfigValueSyntax::Seconds(min) => format!("seconds, at least {min}"),
+            ConfigValueSyntax::Millis(min) => format!("milliseconds, at least {min}"),
+            ConfigValueSyntax::Bytes(_) => "bytes, such as 16384 or 1mb, below 4gb".to_owned(),
         };
         value
             .map(|value| ConfigSetting { parameter, value })

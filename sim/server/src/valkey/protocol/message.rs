@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::command::{CallId, Command};
+use super::command::{Command, ExternalRequestId};
 use super::error::ErrorKind;
 use crate::valkey::sentinel_messages::SentinelReply;
 use crate::valkey::{
@@ -38,11 +38,11 @@ impl WriteId {
 /// RESP has no such ID, because replies arrive in order. The tag stands for a client library's
 /// queue of pending commands.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Tag(u32);
+pub struct RequestTag(u32);
 
-hashed!(struct Tag(word));
+hashed!(struct RequestTag(word));
 
-impl Tag {
+impl RequestTag {
     /// Set for internal requests, which belong to no application's command.
     const OWN: u32 = 1 << 31;
 
@@ -50,30 +50,30 @@ impl Tag {
     const AHEAD: u32 = 1 << 30;
 
     /// The tag of a message that a subscription pushes.
-    pub const PUSHED: Tag = Tag(u32::MAX);
+    pub const PUSHED: RequestTag = RequestTag(u32::MAX);
 
     /// Returns the tag of an application's command, given its number within its client.
     #[inline]
-    pub const fn command(number: u32) -> Tag {
-        Tag(number & (Tag::AHEAD - 1))
+    pub const fn command(number: u32) -> RequestTag {
+        RequestTag(number & (RequestTag::AHEAD - 1))
     }
 
     /// Returns the tag of the `ASKING` that precedes a command and has a reply of its own.
-    pub const fn ahead_of(number: u32) -> Tag {
-        Tag(Tag::command(number).0 | Tag::AHEAD)
+    pub const fn ahead_of(number: u32) -> RequestTag {
+        RequestTag(RequestTag::command(number).0 | RequestTag::AHEAD)
     }
 
     /// Returns the tag of an internal request.
     #[inline]
-    pub const fn own(mark: u32) -> Tag {
-        Tag(mark | Tag::OWN)
+    pub const fn own(mark: u32) -> RequestTag {
+        RequestTag(mark | RequestTag::OWN)
     }
 
     /// Returns the number of the application's command that the request belongs to or precedes.
     #[inline]
     pub const fn number(self) -> Option<u32> {
-        if self.0 < Tag::OWN {
-            Some(self.0 & (Tag::AHEAD - 1))
+        if self.0 < RequestTag::OWN {
+            Some(self.0 & (RequestTag::AHEAD - 1))
         } else {
             None
         }
@@ -83,7 +83,7 @@ impl Tag {
     /// [`number`](Self::number), this excludes `ASKING`.
     #[inline]
     pub const fn part_of(self) -> Option<u32> {
-        if self.0 < Tag::AHEAD {
+        if self.0 < RequestTag::AHEAD {
             Some(self.0)
         } else {
             None
@@ -101,7 +101,7 @@ impl Tag {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Request {
     /// The tag, which the reply echoes.
-    pub tag: Tag,
+    pub tag: RequestTag,
     /// The command.
     pub command: Command,
 }
@@ -249,7 +249,7 @@ pub enum Reply {
     /// An array of this many elements (`EXEC`, `BLPOP`).
     Array(u16),
     /// The values of keys (`MGET`); the driver keeps them.
-    Elements(Elements),
+    Elements(ReplyValuesRef),
     /// A subscription's confirmation.
     Subscribed,
     /// A message pushed to a subscriber, which answers no request.
@@ -309,7 +309,7 @@ pub enum Reply {
     /// A Sentinel's reply or event.
     Sentinel(SentinelReply),
     /// The reply to an external client's request, which a [`Module`](crate::valkey::Module) stores.
-    Module(CallId),
+    Module(ExternalRequestId),
 }
 
 hashed!(enum Reply {
@@ -511,16 +511,16 @@ impl BusKind {
     }
 }
 
-/// Values that a reply carries, in the driver's [`ElementLog`](crate::valkey::ElementLog).
+/// Values that a reply carries, in the driver's [`MgetValueTable`](crate::valkey::MgetValueTable).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Elements {
+pub struct ReplyValuesRef {
     /// The index of the first value.
     pub first: u32,
     /// The number of values.
     pub count: u16,
 }
 
-hashed!(struct Elements { first, count });
+hashed!(struct ReplyValuesRef { first, count });
 
 /// Everything that a connection can carry.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -531,7 +531,7 @@ pub enum Message {
     /// A reply to the connecting side.
     Reply {
         /// The request's tag.
-        tag: Tag,
+        tag: RequestTag,
         /// The reply.
         reply: Reply,
     },
@@ -563,7 +563,7 @@ impl Message {
     /// Wraps an internal request.
     pub(crate) const fn own(command: Command) -> Message {
         Message::Request(Request {
-            tag: Tag::own(0),
+            tag: RequestTag::own(0),
             command,
         })
     }
@@ -586,11 +586,11 @@ mod tests {
 
     #[test]
     fn a_tag_knows_its_command() {
-        let parts = |tag: Tag| (tag.number(), tag.part_of());
-        assert_eq!(parts(Tag::command(7)), (Some(7), Some(7)));
-        assert_eq!(parts(Tag::ahead_of(7)), (Some(7), None));
-        assert_eq!(parts(Tag::own(7)), (None, None));
-        assert_eq!(parts(Tag::PUSHED), (None, None));
+        let parts = |tag: RequestTag| (tag.number(), tag.part_of());
+        assert_eq!(parts(RequestTag::command(7)), (Some(7), Some(7)));
+        assert_eq!(parts(RequestTag::ahead_of(7)), (Some(7), None));
+        assert_eq!(parts(RequestTag::own(7)), (None, None));
+        assert_eq!(parts(RequestTag::PUSHED), (None, None));
     }
 
     /// Messages are moved for every event.

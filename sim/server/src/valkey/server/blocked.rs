@@ -1,12 +1,12 @@
 //! Blocked clients (`blocked.c`): `BLPOP`, `XREAD`, `WAIT`, postponed commands, `CLIENT UNBLOCK`,
 //! and the effect of a role change on them.
 
-use super::client::Blocked;
+use super::client::BlockingOperation;
 use super::execute::deadline;
-use super::{ConnSlot, Effect, Server, Turn};
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Addr, BlockedClients, CommandKind, Defect, ErrorKind, ErrorWording, Execution, Flags,
-    PostponedUnblock, ReplOp, Reply, Tag, UnblockReason, Value, WriteId,
+    Addr, BlockedClients, CommandKind, ErrorKind, ErrorWording, Flags, InjectedDefect,
+    PostponedUnblock, ReplOp, Reply, RequestTag, UnblockReason, Value, WriteId, WriteResult,
 };
 
 /// A role change that may unblock clients.
@@ -36,23 +36,29 @@ enum UnblockAction {
 impl Server {
     /// `blockedBeforeSleep` (8.0.1, blocked.c:718): handles timeouts and `WAIT`, then the command
     /// and pending input of every unblocked client in FIFO order.
-    pub(super) fn blocked_before_sleep(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn blocked_before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         for slot in self
             .blocked
             .due(turn.now, |offset| self.acknowledged(offset))
         {
             let client = &self.clients[slot.0 as usize];
             let (tag, reply) = match client.blocked {
-                Blocked::List { tag, .. } | Blocked::Stream { tag, .. } => (tag, Reply::Nil),
-                Blocked::Wait { tag, offset, .. } => (tag, Reply::Int(self.acknowledged(offset))),
-                Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) => continue,
+                BlockingOperation::List { tag, .. } | BlockingOperation::Stream { tag, .. } => {
+                    (tag, Reply::Nil)
+                }
+                BlockingOperation::Wait { tag, offset, .. } => {
+                    (tag, Reply::Int(self.acknowledged(offset)))
+                }
+                BlockingOperation::No
+                | BlockingOperation::Postponed(_)
+                | BlockingOperation::Released(_) => continue,
             };
             self.unblock(slot, tag, reply, turn);
         }
         while let Some(slot) = self.unblocked.pop() {
             let client = &mut self.clients[slot.0 as usize];
-            if let Blocked::Released(request) = client.blocked {
-                client.blocked = Blocked::No;
+            if let BlockingOperation::Released(request) = client.blocked {
+                client.blocked = BlockingOperation::No;
                 self.process_command(slot, request, turn);
             }
             self.process_pending_input(slot, turn);
@@ -60,7 +66,13 @@ impl Server {
     }
 
     /// Ends a blocking command with `reply`. Pipelined input is processed in `beforeSleep`.
-    pub(super) fn unblock(&mut self, slot: ConnSlot, tag: Tag, reply: Reply, turn: &mut Turn<'_>) {
+    pub(super) fn unblock(
+        &mut self,
+        slot: ConnSlot,
+        tag: RequestTag,
+        reply: Reply,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         self.stop_waiting(slot);
         self.reply(slot, tag, reply, turn);
         let ticket = self.unblocked.push(slot);
@@ -68,7 +80,7 @@ impl Server {
     }
 
     /// Blocks a client behind those that are already waiting.
-    pub(super) fn block(&mut self, slot: ConnSlot, blocked: Blocked) {
+    pub(super) fn block(&mut self, slot: ConnSlot, blocked: BlockingOperation) {
         let client = &mut self.clients[slot.0 as usize];
         client.blocked = blocked;
         client.ticket = self.blocked.push(slot, blocked);
@@ -78,17 +90,17 @@ impl Server {
     pub(super) fn block_for_element(
         &mut self,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         key: u32,
         write: WriteId,
         timeout_ms: u32,
-        turn: &Turn<'_>,
+        turn: &EventLoopTurn<'_>,
     ) {
         let until = match timeout_ms {
             0 => turn.pops_until.max(turn.now),
             _ => deadline(turn, timeout_ms),
         };
-        let blocked = Blocked::List {
+        let blocked = BlockingOperation::List {
             tag,
             key,
             write,
@@ -99,15 +111,15 @@ impl Server {
 
     /// `handleClientsBlockedOnKeys`: a list that has grown serves its waiters in FIFO order. A
     /// stream serves all of them.
-    pub(super) fn handle_clients_blocked_on_keys(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn handle_clients_blocked_on_keys(&mut self, turn: &mut EventLoopTurn<'_>) {
         while let Some(ready) = self.ready_keys.pop() {
             while self.data.list_len(ready) > 0 {
                 let waiting = self.blocked.on_key(ready).find(|slot| {
                     matches!(self.clients[slot.0 as usize].blocked,
-                        Blocked::List { key, .. } if key == ready)
+                        BlockingOperation::List { key, .. } if key == ready)
                 });
                 let Some(slot) = waiting else { break };
-                let Blocked::List {
+                let BlockingOperation::List {
                     tag, key, write, ..
                 } = self.clients[slot.0 as usize].blocked
                 else {
@@ -116,7 +128,7 @@ impl Server {
                 let op = ReplOp::LPop(key, write);
                 let popped = self.data.apply(op);
                 debug_assert!(popped.is_ok(), "a list that grew is a list");
-                if let Ok(Execution::Again { changed }) = popped {
+                if let Ok(WriteResult::Again { changed }) = popped {
                     self.trace_repeated(slot, op.write(), changed, turn);
                 }
                 self.propagate(op);
@@ -130,17 +142,19 @@ impl Server {
     }
 
     /// Unblocks every client that waits for `stream`.
-    pub(super) fn serve_stream(&mut self, stream: u32, turn: &mut Turn<'_>) {
+    pub(super) fn serve_stream(&mut self, stream: u32, turn: &mut EventLoopTurn<'_>) {
         loop {
             let waiting = self.blocked.on_key(stream).find_map(|slot| {
                 match self.clients[slot.0 as usize].blocked {
-                    Blocked::Stream { tag, key, .. } if key == stream => Some((slot, tag)),
-                    Blocked::Stream { .. }
-                    | Blocked::No
-                    | Blocked::Postponed(_)
-                    | Blocked::Released(_)
-                    | Blocked::List { .. }
-                    | Blocked::Wait { .. } => None,
+                    BlockingOperation::Stream { tag, key, .. } if key == stream => {
+                        Some((slot, tag))
+                    }
+                    BlockingOperation::Stream { .. }
+                    | BlockingOperation::No
+                    | BlockingOperation::Postponed(_)
+                    | BlockingOperation::Released(_)
+                    | BlockingOperation::List { .. }
+                    | BlockingOperation::Wait { .. } => None,
                 }
             });
             let Some((slot, tag)) = waiting else { return };
@@ -152,10 +166,10 @@ impl Server {
     pub(super) fn wait(
         &mut self,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         replicas: u8,
         timeout_ms: u32,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         if self.primary.is_some() {
             return Some(Reply::Error(match turn.behaviour.wording {
@@ -168,12 +182,13 @@ impl Server {
         let client = &self.clients[slot.0 as usize];
         let offset = client.write_offset;
         let acknowledged = self.acknowledged(offset);
-        let enough = acknowledged >= u32::from(replicas) || turn.has(Defect::WaitReturnsAtOnce);
+        let enough =
+            acknowledged >= u32::from(replicas) || turn.has(InjectedDefect::WaitReturnsAtOnce);
         if enough || client.in_multi {
             return Some(Reply::Int(acknowledged));
         }
         let until = deadline(turn, timeout_ms);
-        let blocked = Blocked::Wait {
+        let blocked = BlockingOperation::Wait {
             tag,
             replicas,
             offset,
@@ -188,7 +203,7 @@ impl Server {
     pub(super) fn role_changed_for_blocked_clients(
         &mut self,
         change: RoleChange,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let due = match (turn.behaviour.blocked_clients, change) {
             (
@@ -209,7 +224,7 @@ impl Server {
                 RoleChange::FailoverInProgress,
             ) => false,
         };
-        if due && !turn.has(Defect::BlockedForgotten) {
+        if due && !turn.has(InjectedDefect::BlockedForgotten) {
             self.disconnect_or_redirect_all_blocked_clients(turn);
         }
     }
@@ -217,14 +232,16 @@ impl Server {
     /// `disconnectAllBlockedClients` (8.0.1, blocked.c:279), or
     /// `disconnectOrRedirectAllBlockedClients` in 9.x. Postponed clients are not in `blocked`.
     /// Pipelined input is dropped if the connection closes, and processed otherwise.
-    fn disconnect_or_redirect_all_blocked_clients(&mut self, turn: &mut Turn<'_>) {
+    fn disconnect_or_redirect_all_blocked_clients(&mut self, turn: &mut EventLoopTurn<'_>) {
         for slot in self.blocked.newest_first() {
             let client = &self.clients[slot.0 as usize];
             let (tag, kind) = match client.blocked {
-                Blocked::List { tag, .. } => (tag, CommandKind::BlPop),
-                Blocked::Stream { tag, .. } => (tag, CommandKind::XRead),
-                Blocked::Wait { tag, .. } => (tag, CommandKind::Wait),
-                Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) => continue,
+                BlockingOperation::List { tag, .. } => (tag, CommandKind::BlPop),
+                BlockingOperation::Stream { tag, .. } => (tag, CommandKind::XRead),
+                BlockingOperation::Wait { tag, .. } => (tag, CommandKind::Wait),
+                BlockingOperation::No
+                | BlockingOperation::Postponed(_)
+                | BlockingOperation::Released(_) => continue,
             };
             if self.cluster.is_some()
                 && turn.behaviour.blocked_clients == BlockedClients::RedirectAtCompletion
@@ -252,7 +269,12 @@ impl Server {
     /// Decides the treatment of a client blocked in `kind`, with the checks in the order of
     /// `disconnectOrRedirectAllBlockedClients` (9.x, blocked.c). `WAIT` does not write, so it stays
     /// blocked after `READONLY`. It has no key, so it is never redirected.
-    fn unblock_action(&self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) -> UnblockAction {
+    fn unblock_action(
+        &self,
+        slot: ConnSlot,
+        kind: CommandKind,
+        turn: &EventLoopTurn<'_>,
+    ) -> UnblockAction {
         match turn.behaviour.blocked_clients {
             BlockedClients::UnblockAtDemotion | BlockedClients::UnblockAtCompletion => {
                 UnblockAction::Disconnect
@@ -263,18 +285,17 @@ impl Server {
                     return UnblockAction::Stay;
                 }
                 match (client.blocked, self.primary) {
-                    (Blocked::List { .. } | Blocked::Stream { .. }, Some(primary))
-                        if client.capa =>
-                    {
-                        UnblockAction::Redirect(primary)
-                    }
                     (
-                        Blocked::No
-                        | Blocked::Postponed(_)
-                        | Blocked::Released(_)
-                        | Blocked::List { .. }
-                        | Blocked::Stream { .. }
-                        | Blocked::Wait { .. },
+                        BlockingOperation::List { .. } | BlockingOperation::Stream { .. },
+                        Some(primary),
+                    ) if client.capa => UnblockAction::Redirect(primary),
+                    (
+                        BlockingOperation::No
+                        | BlockingOperation::Postponed(_)
+                        | BlockingOperation::Released(_)
+                        | BlockingOperation::List { .. }
+                        | BlockingOperation::Stream { .. }
+                        | BlockingOperation::Wait { .. },
                         _,
                     ) => UnblockAction::Disconnect,
                 }
@@ -319,7 +340,7 @@ impl Server {
         &mut self,
         target: ConnSlot,
         reason: UnblockReason,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         let Some(client) = self.clients.get(target.0 as usize) else {
             return Some(Reply::Int(0));
@@ -328,10 +349,14 @@ impl Server {
             return Some(Reply::Int(0));
         }
         let (tag, timed_out) = match client.blocked {
-            Blocked::No | Blocked::Released(_) => return Some(Reply::Int(0)),
-            Blocked::List { tag, .. } | Blocked::Stream { tag, .. } => (tag, Reply::Nil),
-            Blocked::Wait { tag, offset, .. } => (tag, Reply::Int(self.acknowledged(offset))),
-            Blocked::Postponed(request) => {
+            BlockingOperation::No | BlockingOperation::Released(_) => return Some(Reply::Int(0)),
+            BlockingOperation::List { tag, .. } | BlockingOperation::Stream { tag, .. } => {
+                (tag, Reply::Nil)
+            }
+            BlockingOperation::Wait { tag, offset, .. } => {
+                (tag, Reply::Int(self.acknowledged(offset)))
+            }
+            BlockingOperation::Postponed(request) => {
                 match (turn.behaviour.postponed_unblock, reason) {
                     (PostponedUnblock::Refused, UnblockReason::Timeout | UnblockReason::Error) => {
                         return Some(Reply::Int(0));

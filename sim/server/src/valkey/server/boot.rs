@@ -3,12 +3,12 @@
 use super::failover::Failover;
 use super::info::RunId;
 use super::primary_link::ReplState;
-use super::target_holds::Hold;
-use super::{HostClock, LinkNo, Server, Turn};
+use super::target_holds::RedirectHold;
+use super::{EventLoopTurn, HostClock, PrimaryLinkId, Server};
 use crate::valkey::pause::PauseTable;
 use crate::valkey::{
-    Addr, AddressBook, Config, Dataset, Defect, DropCause, DroppedWrites, Epoch, LoadedFrom,
-    NodeId, Persistence, ReplId,
+    Addr, AddressBook, Config, Dataset, DropCause, DroppedWrites, Epoch, InjectedDefect,
+    LoadedFrom, NodeId, Persistence, ReplId,
 };
 use rebound_engine::Duration;
 use rebound_net::HostId;
@@ -21,7 +21,7 @@ pub(super) const INITIAL_OFFSET: u64 = 1_000;
 
 /// A node's persistent state: an RDB file with its replication ID, and the configuration file.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Disk {
+pub(super) struct PersistedNodeState {
     pub(super) data: Dataset,
     pub(super) replid: ReplId,
     pub(super) offset: u64,
@@ -74,7 +74,7 @@ impl Server {
         self.disk.redirect_epoch = Epoch::FIRST;
         self.disk.file = ReplicaOfLine::Initial;
         self.clock = HostClock::default();
-        self.link.number = LinkNo::default();
+        self.link.number = PrimaryLinkId::default();
         self.run_id = RunId::default();
         self.replid_count = 0;
         self.published = 0;
@@ -147,7 +147,7 @@ impl Server {
         *second_replid_offset = 0;
         replicas.clear();
         *failover = Failover::default();
-        *hold = Hold::Nothing;
+        *hold = RedirectHold::Nothing;
         *promoted_from = None;
         *pause = PauseTable::default();
         clients.clear();
@@ -181,7 +181,7 @@ impl Server {
     /// A primary keeps the replication ID on disk as its second ID, so that replicas can resync
     /// partially. A replica synthesises a cached primary from it (8.0.1, `rdbLoad` and
     /// `replicationCachePrimaryUsingMyself`).
-    pub fn boot(&mut self, primary: Option<Addr>, start: StartMode, turn: &mut Turn<'_>) {
+    pub fn boot(&mut self, primary: Option<Addr>, start: StartMode, turn: &mut EventLoopTurn<'_>) {
         let restarted = start == StartMode::Now;
         match start {
             StartMode::Earlier { .. } => self.disk.config = turn.config.clone(),
@@ -253,7 +253,7 @@ impl Server {
         }
     }
 
-    fn start_crons(&mut self, start: StartMode, turn: &Turn<'_>) {
+    fn start_crons(&mut self, start: StartMode, turn: &EventLoopTurn<'_>) {
         match start {
             StartMode::Earlier { phase, clock, .. } => {
                 self.clock = clock;
@@ -272,8 +272,8 @@ impl Server {
 
     /// `CONFIG REWRITE` (8.0.1, `rewriteConfigReplicaOfOption` in config.c) saves the current
     /// primary, if any. In `failover-in-progress` that is the failover's target.
-    pub(super) fn config_rewrite(&mut self, turn: &Turn<'_>) {
-        if !turn.has(Defect::RoleNotSaved) {
+    pub(super) fn config_rewrite(&mut self, turn: &EventLoopTurn<'_>) {
+        if !turn.has(InjectedDefect::RoleNotSaved) {
             self.disk.file = ReplicaOfLine::Rewritten(self.primary);
         }
         self.disk.config = turn.config.clone();

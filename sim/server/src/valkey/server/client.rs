@@ -2,15 +2,15 @@
 
 use std::collections::VecDeque;
 
-use super::wait_queue::Ticket;
+use super::wait_queue::WaitQueueTicket;
 use super::{ConnSlot, Server};
-use crate::valkey::{Addr, CallId, ClientType, Command, Request, Tag, WriteId};
+use crate::valkey::{Addr, ClientType, Command, ExternalRequestId, Request, RequestTag, WriteId};
 use rebound_engine::Time;
 use rebound_net::HostId;
 
 /// The operation in which a client is blocked.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) enum Blocked {
+pub(super) enum BlockingOperation {
     #[default]
     No,
     /// A postponed command (`BLOCKED_POSTPONE`), which will pass all gates again.
@@ -19,16 +19,20 @@ pub(super) enum Blocked {
     Released(Request),
     /// `BLPOP`.
     List {
-        tag: Tag,
+        tag: RequestTag,
         key: u32,
         write: WriteId,
         until: Time,
     },
     /// `XREAD BLOCK`.
-    Stream { tag: Tag, key: u32, until: Time },
+    Stream {
+        tag: RequestTag,
+        key: u32,
+        until: Time,
+    },
     /// `WAIT`.
     Wait {
-        tag: Tag,
+        tag: RequestTag,
         replicas: u8,
         offset: u64,
         until: Time,
@@ -48,14 +52,14 @@ pub(super) struct ServerClient {
     pub(super) in_multi: bool,
     /// A command could not be queued, so EXEC aborts.
     pub(super) dirty_exec: bool,
-    pub(super) queue: Vec<(Tag, Command)>,
-    pub(super) blocked: Blocked,
+    pub(super) queue: Vec<(RequestTag, Command)>,
+    pub(super) blocked: BlockingOperation,
     /// The blocked module command, which is called again when a key is ready.
-    pub(super) blocked_call: Option<CallId>,
+    pub(super) blocked_call: Option<ExternalRequestId>,
     /// The client has sent `HELLO 3`.
     pub(super) resp3: bool,
     /// The client's position in the wait queue that `blocked` implies.
-    pub(super) ticket: Ticket,
+    pub(super) ticket: WaitQueueTicket,
     /// Requests pipelined behind the blocked one.
     pub(super) input: VecDeque<Request>,
     pub(super) subscriptions: u32,
@@ -105,12 +109,12 @@ impl ServerClient {
     /// Returns whether new requests have to wait.
     #[inline]
     pub(super) fn is_waiting(&self) -> bool {
-        !matches!(self.blocked, Blocked::No)
+        !matches!(self.blocked, BlockingOperation::No)
     }
 
     pub(super) fn unpostpone(&mut self) {
-        if let Blocked::Postponed(request) = self.blocked {
-            self.blocked = Blocked::Released(request);
+        if let BlockingOperation::Postponed(request) = self.blocked {
+            self.blocked = BlockingOperation::Released(request);
         }
     }
 

@@ -1,8 +1,8 @@
 //! Periodic tasks: `serverCron`, `replicationCron` and `clientsCron`.
 
-use super::client::Blocked;
+use super::client::BlockingOperation;
 use super::primary_link::ReplState;
-use super::{ConnSlot, Effect, Server, Turn};
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{FailoverState, LinkState};
 use rebound_engine::Duration;
 
@@ -12,7 +12,7 @@ const CLIENTS_CRON_MIN: usize = 5;
 impl Server {
     /// `serverCron` (8.0.1, server.c:1260) runs `hz` times a second and expires pauses. It runs
     /// `replicationCron` every second, or every 100 ms during a failover (line 1445).
-    pub(super) fn server_cron(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn server_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
         self.next_cron = turn.now + period + self.clock.late;
         if self.shutdown_cron(turn) {
@@ -41,7 +41,7 @@ impl Server {
     }
 
     /// `replicationCron` (8.0.1, replication.c:4496)
-    fn replication_cron(&mut self, turn: &mut Turn<'_>) {
+    fn replication_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.update_failover_status(turn);
         let timeout = turn.config.repl_timeout;
         let silent = self.clock.longer_than(timeout, self.link.last_io, turn.now);
@@ -81,7 +81,7 @@ impl Server {
 
     /// `clientsCron` (8.0.1, server.c) visits some clients in each tick, round-robin, so that it
     /// sees each about once a second.
-    pub(super) fn clients_cron(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn clients_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         let slots = self.clients.len();
         let open = slots - self.free.len();
         let hz = turn.config.hz as usize;
@@ -111,12 +111,12 @@ impl Server {
     /// `clientsCronHandleTimeout` (8.0.1, timeout.c:35) closes a connection that has been idle for
     /// longer than `timeout`. Blocked and postponed clients, subscribers and replicas are exempt.
     /// Returns whether it closed the connection.
-    fn close_if_idle(&mut self, slot: ConnSlot, turn: &mut Turn<'_>) -> bool {
+    fn close_if_idle(&mut self, slot: ConnSlot, turn: &mut EventLoopTurn<'_>) -> bool {
         let client = &mut self.clients[slot.0 as usize];
         let exempt = client.replica
             || client.subscriptions > 0
             || client.closing
-            || client.blocked != Blocked::No
+            || client.blocked != BlockingOperation::No
             || slot == ConnSlot::OPERATOR;
         let last = *client.last_interaction.get_or_insert(turn.now);
         if exempt || !self.clock.longer_than(turn.config.timeout, last, turn.now) {

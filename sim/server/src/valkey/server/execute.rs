@@ -1,14 +1,14 @@
 //! Execution of commands that have passed every gate.
 
-use super::client::Blocked;
+use super::client::BlockingOperation;
 use super::keys::milliseconds;
-use super::{ConnSlot, Effect, Server, Turn};
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::data::WrongType;
 use crate::valkey::pause::{PausePurpose, PausedActions};
 use crate::valkey::sentinel_messages::{EVENTS, HELLO};
 use crate::valkey::{
-    Command, CommandKind, Defect, ErrorKind, ErrorWording, Execution, Message, MessageId, ReplOp,
-    Reply, ServerEvent, Tag, Value, WriteId,
+    Command, CommandKind, ErrorKind, ErrorWording, InjectedDefect, Message, MessageId, ReplOp,
+    Reply, RequestTag, ServerEvent, Value, WriteId, WriteResult,
 };
 use rebound_engine::Duration;
 
@@ -18,9 +18,9 @@ impl Server {
     pub(super) fn execute(
         &mut self,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         command: Command,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let reply = match command {
             Command::Exec => self.exec(slot, tag, turn),
@@ -33,7 +33,7 @@ impl Server {
             }
             Command::XReadBlock { key, timeout_ms } => {
                 let until = deadline(turn, timeout_ms);
-                return self.block(slot, Blocked::Stream { tag, key, until });
+                return self.block(slot, BlockingOperation::Stream { tag, key, until });
             }
             // There is no reply if the process panics.
             Command::ClientUnblock(id, why) => self.client_unblock(ConnSlot(id), why, turn),
@@ -125,7 +125,12 @@ impl Server {
 
     /// `call`: executes a command that does not block.
     #[expect(clippy::too_many_lines, reason = "one arm for each command")]
-    pub(super) fn call(&mut self, slot: ConnSlot, command: Command, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn call(
+        &mut self,
+        slot: ConnSlot,
+        command: Command,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Reply {
         match command {
             Command::Get(key) => self.get(key, turn),
             Command::MGet(key, more) => self.mget(key, more, turn),
@@ -254,7 +259,7 @@ impl Server {
                 Reply::Ok
             }
             Command::ReplConfCapa => {
-                if self.primary.is_some() && turn.has(Defect::PromotedBeforeAsked) {
+                if self.primary.is_some() && turn.has(InjectedDefect::PromotedBeforeAsked) {
                     self.replication_unset_primary(turn);
                 }
                 Reply::Ok
@@ -300,25 +305,30 @@ impl Server {
     }
 
     /// Returns whether this is a cluster node without `CLUSTER SHARDS` (6.2).
-    fn lacks_shards(&self, turn: &Turn<'_>) -> bool {
+    fn lacks_shards(&self, turn: &EventLoopTurn<'_>) -> bool {
         self.cluster.is_some() && !turn.behaviour.redis.cluster_hostnames
     }
 
     /// Executes a write and propagates it to the replicas. An expired key is removed first.
     #[inline]
-    pub(super) fn write(&mut self, slot: ConnSlot, op: ReplOp, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn write(
+        &mut self,
+        slot: ConnSlot,
+        op: ReplOp,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Reply {
         if let Some(key) = op.key() {
             self.expire_if_needed(key, turn);
         }
         match self.data.apply(op) {
             Err(WrongType) => return Reply::Error(ErrorKind::WrongType),
-            Ok(Execution::Again { changed }) => {
+            Ok(WriteResult::Again { changed }) => {
                 self.trace_repeated(slot, op.write(), changed, turn)
             }
-            Ok(Execution::First) => {}
+            Ok(WriteResult::First) => {}
         }
         self.touch_watched(op);
-        if !turn.has(Defect::WritesNotReplicated) {
+        if !turn.has(InjectedDefect::WritesNotReplicated) {
             self.propagate(op);
         }
         self.clients[slot.0 as usize].write_offset = self.offset;
@@ -379,7 +389,7 @@ impl Server {
         slot: ConnSlot,
         write: Option<WriteId>,
         changed: bool,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if let (Some(peer), Some(write)) = (self.clients[slot.0 as usize].peer, write) {
             let event = ServerEvent::Repeated {
@@ -397,7 +407,12 @@ impl Server {
     }
 
     /// `publishCommand`, pubsub.c
-    fn publish_command(&mut self, slot: ConnSlot, channel: u32, turn: &mut Turn<'_>) -> Reply {
+    fn publish_command(
+        &mut self,
+        slot: ConnSlot,
+        channel: u32,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Reply {
         let message = self.next_message();
         self.published += 1;
         if let Some(peer) = self.clients[slot.0 as usize].peer {
@@ -415,7 +430,7 @@ impl Server {
         &mut self,
         channel: u32,
         message: MessageId,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let receivers = self.publish(channel, message, turn);
         self.propagate(ReplOp::Publish(channel, message));
@@ -423,7 +438,12 @@ impl Server {
     }
 
     /// Delivers a message to the local subscribers, and returns their number.
-    pub(super) fn publish(&mut self, channel: u32, message: MessageId, turn: &mut Turn<'_>) -> u32 {
+    pub(super) fn publish(
+        &mut self,
+        channel: u32,
+        message: MessageId,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> u32 {
         let mut receivers = 0;
         for slot in self
             .subscribers
@@ -431,7 +451,7 @@ impl Server {
             .chain(self.subscribers.of(EVENTS))
         {
             let message = Message::Reply {
-                tag: Tag::PUSHED,
+                tag: RequestTag::PUSHED,
                 reply: Reply::Published(message),
             };
             turn.effects.push(Effect::Send(slot, message));
@@ -442,12 +462,17 @@ impl Server {
 
     /// `execCommand` runs the queued commands. A pause that one of them sets does not hold back the
     /// rest. Returns `None` if the process exits, since 6.2 allows `SHUTDOWN` in a transaction.
-    fn exec(&mut self, slot: ConnSlot, tag: Tag, turn: &mut Turn<'_>) -> Option<Reply> {
+    fn exec(
+        &mut self,
+        slot: ConnSlot,
+        tag: RequestTag,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Option<Reply> {
         let client = &mut self.clients[slot.0 as usize];
         if !client.in_multi {
             return Some(Reply::Error(ErrorKind::ExecWithoutMulti));
         }
-        if client.dirty_exec && !turn.has(Defect::IncompleteTransactionRuns) {
+        if client.dirty_exec && !turn.has(InjectedDefect::IncompleteTransactionRuns) {
             self.discard_transaction(slot);
             return Some(Reply::Error(ErrorKind::ExecAbort));
         }
@@ -470,7 +495,7 @@ impl Server {
     }
 
     /// Expires pauses, and releases postponed clients if the pause table allows it.
-    pub(super) fn update_paused_actions(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn update_paused_actions(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.pause.is_empty() {
             return;
         }
@@ -490,7 +515,7 @@ const fn unknown_capa(wording: ErrorWording) -> ErrorKind {
 }
 
 /// Returns the deadline of a blocking command. A timeout of zero means none.
-pub(super) fn deadline(turn: &Turn<'_>, timeout_ms: u32) -> rebound_engine::Time {
+pub(super) fn deadline(turn: &EventLoopTurn<'_>, timeout_ms: u32) -> rebound_engine::Time {
     match timeout_ms {
         0 => rebound_engine::Time::NEVER,
         ms => turn.now + Duration::millis(u64::from(ms)),

@@ -4,10 +4,10 @@
 use super::blocked::RoleChange;
 use super::primary_link::ReplState;
 use super::replicas::Replica;
-use super::{Server, Turn};
+use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    Addr, Defect, Demotion, ErrorKind, FailoverEnd, FailoverState, FailoverTarget, Reply,
+    Addr, Demotion, ErrorKind, FailoverEnd, FailoverState, FailoverTarget, InjectedDefect, Reply,
 };
 use rebound_engine::{Duration, Time};
 
@@ -45,7 +45,7 @@ impl Server {
         to: Option<Addr>,
         force: bool,
         timeout_ms: Option<u32>,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         if self.failover.state != FailoverState::NoFailover {
             return Reply::Error(ErrorKind::FailoverInProgress);
@@ -69,13 +69,13 @@ impl Server {
             }
         }
         let to = match self.replicas.first() {
-            Some(first) if turn.has(Defect::TargetIgnored) => first.address,
+            Some(first) if turn.has(InjectedDefect::TargetIgnored) => first.address,
             Some(_) | None => to,
         };
         self.failover = Failover {
             state: FailoverState::WaitForSync,
             end: timeout_ms.map(|ms| turn.now + Duration::millis(u64::from(ms))),
-            force: force && !turn.has(Defect::ForceIgnored),
+            force: force && !turn.has(InjectedDefect::ForceIgnored),
             target: to,
             chosen: None,
             announced: false,
@@ -91,11 +91,11 @@ impl Server {
     }
 
     /// `FAILOVER ABORT`
-    pub(super) fn failover_abort_command(&mut self, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn failover_abort_command(&mut self, turn: &mut EventLoopTurn<'_>) -> Reply {
         if self.failover.state == FailoverState::NoFailover {
             return Reply::Error(ErrorKind::NoFailoverInProgress);
         }
-        if !turn.has(Defect::AbortIgnored) {
+        if !turn.has(InjectedDefect::AbortIgnored) {
             self.abort_failover(FailoverEnd::Aborted, turn);
         }
         Reply::Ok
@@ -103,9 +103,9 @@ impl Server {
 
     /// `updateFailoverStatus` (8.0.1, replication.c:4931), in every `beforeSleep` and at the head
     /// of `replicationCron`. It does nothing in `failover-in-progress`, which has no timeout.
-    pub(super) fn update_failover_status(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn update_failover_status(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.failover.state == FailoverState::InProgress
-            && turn.has(Defect::TimeoutInProgress)
+            && turn.has(InjectedDefect::TimeoutInProgress)
             && self.failover.end.is_some_and(|end| end <= turn.now)
         {
             self.abort_failover(FailoverEnd::TimedOut, turn);
@@ -138,13 +138,13 @@ impl Server {
         }
     }
 
-    fn is_caught_up(&self, replica: &Replica, turn: &Turn<'_>) -> bool {
-        replica.acked == self.offset || turn.has(Defect::OffsetUnchecked)
+    fn is_caught_up(&self, replica: &Replica, turn: &EventLoopTurn<'_>) -> bool {
+        replica.acked == self.offset || turn.has(InjectedDefect::OffsetUnchecked)
     }
 
     /// Without `TO`, the first replica to catch up becomes the target. Under target-holds it must
     /// first acknowledge the announcement.
-    fn choose_target(&mut self, turn: &mut Turn<'_>) {
+    fn choose_target(&mut self, turn: &mut EventLoopTurn<'_>) {
         let first = self
             .replicas
             .iter()
@@ -162,7 +162,7 @@ impl Server {
     /// Proceeds once the target has caught up or is forced. The node demotes itself at once, or
     /// when the hand-over connection is ready ([`Demotion`]). Until then it is a waiting primary,
     /// subject to TIMEOUT, ABORT, and a target that falls behind or disconnects.
-    fn proceed(&mut self, turn: &mut Turn<'_>) {
+    fn proceed(&mut self, turn: &mut EventLoopTurn<'_>) {
         match turn.behaviour.demotion {
             Demotion::BeforeDialling => self.fail_over(turn),
             Demotion::WhenConnected => match self.link.repl_state {
@@ -185,7 +185,7 @@ impl Server {
 
     /// Enters `failover-in-progress`. The node demotes itself and connects to the target
     /// (`replicationSetPrimary`), or sends PSYNC on the connection that it already has.
-    fn fail_over(&mut self, turn: &mut Turn<'_>) {
+    fn fail_over(&mut self, turn: &mut EventLoopTurn<'_>) {
         let target = self
             .failover
             .candidate()
@@ -200,7 +200,7 @@ impl Server {
             FailoverEnd::Forced
         };
         self.trace_failover(how, turn);
-        if turn.has(Defect::PauseLiftedEarly) {
+        if turn.has(InjectedDefect::PauseLiftedEarly) {
             self.unpause(PausePurpose::DuringFailover, turn);
         }
         match turn.behaviour.demotion {
@@ -216,14 +216,14 @@ impl Server {
 
     /// `abortFailover` (8.0.1, replication.c:4783). In `failover-in-progress` the node becomes a
     /// primary again, with a new replication ID.
-    pub(super) fn abort_failover(&mut self, how: FailoverEnd, turn: &mut Turn<'_>) {
+    pub(super) fn abort_failover(&mut self, how: FailoverEnd, turn: &mut EventLoopTurn<'_>) {
         match self.failover.state {
             FailoverState::NoFailover => {}
             FailoverState::WaitForSync => {
                 self.announce_cancellation();
                 self.close_link(turn);
             }
-            FailoverState::InProgress if turn.has(Defect::DemotedForGood) => {}
+            FailoverState::InProgress if turn.has(InjectedDefect::DemotedForGood) => {}
             FailoverState::InProgress => self.replication_unset_primary(turn),
         }
         self.clear_failover_state(how, turn);
@@ -232,7 +232,7 @@ impl Server {
     /// `clearFailoverState` (8.0.1, replication.c:4772) resets the state and lifts the failover's
     /// pause. The pause table decides whether that releases postponed clients. After a success,
     /// blocked clients are handled between the two steps (PR 848, PR 2329).
-    pub(super) fn clear_failover_state(&mut self, how: FailoverEnd, turn: &mut Turn<'_>) {
+    pub(super) fn clear_failover_state(&mut self, how: FailoverEnd, turn: &mut EventLoopTurn<'_>) {
         let target = self.failover.target;
         self.failover = Failover {
             target,
@@ -251,11 +251,11 @@ impl Server {
             | FailoverEnd::TimedOut
             | FailoverEnd::Rejected => {}
         }
-        if turn.has(Defect::PauseNeverLifted) {
+        if turn.has(InjectedDefect::PauseNeverLifted) {
             return;
         }
         let release = self.pause.unpause(turn.now, PausePurpose::DuringFailover);
-        if !turn.has(Defect::PostponedForgotten) {
+        if !turn.has(InjectedDefect::PostponedForgotten) {
             self.release(release, turn);
         }
     }

@@ -1,7 +1,7 @@
 //! Replies to `INFO` and `ROLE` (8.0.1, `genValkeyInfoString` in server.c).
 
 use super::primary_link::ReplState;
-use super::{Server, Turn};
+use super::{EventLoopTurn, Server};
 use crate::valkey::{Addr, InfoFields, LinkState, NodeSet, ReplicationStatus, Reply};
 use rebound_engine::DefaultChoice;
 
@@ -44,7 +44,7 @@ pub struct ReplicaInfo {
 
 impl Server {
     /// Generates the `run_id` of a new process.
-    pub(super) fn new_run_id(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn new_run_id(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.cluster.is_none() {
             let own = DefaultChoice::Always(u64::from(self.node.0));
             let random = turn.chance.below("run-id", 1 << 16, own) as u32;
@@ -52,7 +52,7 @@ impl Server {
         }
     }
 
-    fn link_down_seconds(&self, turn: &Turn<'_>) -> i16 {
+    fn link_down_seconds(&self, turn: &EventLoopTurn<'_>) -> i16 {
         match (self.replication_status().link, self.link.down_since) {
             (LinkState::None | LinkState::Up, _) => 0,
             (LinkState::Down | LinkState::Sync, None) => -1,
@@ -63,7 +63,7 @@ impl Server {
         }
     }
 
-    pub(super) fn replication_info(&self, turn: &Turn<'_>) -> ReplicationInfo {
+    pub(super) fn replication_info(&self, turn: &EventLoopTurn<'_>) -> ReplicationInfo {
         let belief = self.replication_status();
         let replicas = self.replicas.iter().filter_map(|replica| {
             Some(ReplicaInfo {
@@ -98,7 +98,7 @@ impl Server {
     }
 
     /// Returns the reply to `INFO`. It also serves for `ROLE`, which reports a subset.
-    pub(super) fn info(&self, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn info(&self, turn: &mut EventLoopTurn<'_>) -> Reply {
         let mut replicas = NodeSet::default();
         for replica in &self.replicas {
             let address = replica.address;

@@ -1,10 +1,10 @@
 //! A server's inputs, effects and per-turn context. A server does no I/O, reads no clock and owns
 //! no random generator.
 
-use super::{BusDirection, BusInput, Module, Packets, Snapshots};
+use super::{BusDirection, BusInput, ClusterBusPackets, Module, Snapshots};
 use crate::valkey::{
-    Addr, AddressBook, Behaviour, BusMessage, Config, Defect, ElementLog, InfoFieldsLog, Message,
-    NodeId, Request, ServerEvent, Topologies,
+    Addr, AddressBook, Behaviour, BusMessage, ClusterSlotsReplies, Config, InfoFieldsLog,
+    InjectedDefect, Message, MgetValueTable, NodeId, Request, ServerEvent,
 };
 use rebound_engine::{DefaultChoice, Time};
 use rebound_net::{CloseReason, ConnectFailure};
@@ -20,7 +20,7 @@ impl ConnSlot {
 
 /// The sequence number of an outgoing connection to a primary or a migration target.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct LinkNo(pub u32);
+pub struct PrimaryLinkId(pub u32);
 
 /// An input to a server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -31,13 +31,13 @@ pub enum Input {
     /// An accepted connection closed.
     Closed(ConnSlot, CloseReason),
     /// An outgoing connection was established.
-    LinkConnected(LinkNo),
+    LinkConnected(PrimaryLinkId),
     /// An outgoing connection could not be established.
-    LinkFailed(LinkNo, ConnectFailure),
+    LinkFailed(PrimaryLinkId, ConnectFailure),
     /// A message on an outgoing connection.
-    LinkMessage(LinkNo, Message),
+    LinkMessage(PrimaryLinkId, Message),
     /// An outgoing connection closed.
-    LinkClosed(LinkNo),
+    LinkClosed(PrimaryLinkId),
     /// An event on the cluster bus connections with another node.
     Bus(NodeId, BusInput),
 }
@@ -51,11 +51,11 @@ pub enum Effect {
     /// Close an accepted connection, after its pending output.
     Close(ConnSlot),
     /// Open a connection to a primary or a migration target.
-    Dial(LinkNo, Addr),
+    Dial(PrimaryLinkId, Addr),
     /// Send on an outgoing connection.
-    LinkSend(LinkNo, Message),
+    LinkSend(PrimaryLinkId, Message),
     /// Close an outgoing connection.
-    LinkClose(LinkNo),
+    LinkClose(PrimaryLinkId),
     /// Open a connection on the cluster bus to another node.
     BusDial(NodeId),
     /// Send on a connection of the cluster bus.
@@ -78,7 +78,7 @@ pub trait RandomSource {
 }
 
 /// The environment in which a server runs one turn of its event loop.
-pub struct Turn<'a> {
+pub struct EventLoopTurn<'a> {
     /// The current virtual time.
     pub now: Time,
     /// The time at which applications cancel blocking pops without a timeout, as `CLIENT UNBLOCK`
@@ -93,11 +93,11 @@ pub struct Turn<'a> {
     /// Snapshots in transit.
     pub snapshots: &'a mut Snapshots,
     /// The values of `MGET` replies.
-    pub elements: &'a mut ElementLog,
+    pub elements: &'a mut MgetValueTable,
     /// Packets of the cluster bus in transit.
-    pub packets: &'a mut Packets,
+    pub packets: &'a mut ClusterBusPackets,
     /// The replies to `CLUSTER SLOTS`.
-    pub topologies: &'a mut Topologies,
+    pub topologies: &'a mut ClusterSlotsReplies,
     /// The fields of `INFO` replies.
     pub particulars: &'a mut InfoFieldsLog,
     /// The randomness for cluster pings, gossip and election delays, and for the `run_id` of a
@@ -109,7 +109,7 @@ pub struct Turn<'a> {
     pub effects: &'a mut Vec<Effect>,
 }
 
-impl Turn<'_> {
+impl EventLoopTurn<'_> {
     /// Returns the address that clients are given for a cluster node.
     pub(super) fn endpoint(&self, node: NodeId) -> Addr {
         if self.behaviour.redis.cluster_hostnames {
@@ -121,7 +121,7 @@ impl Turn<'_> {
 
     /// Returns whether the node runs with `defect`.
     #[inline]
-    pub(super) fn has(&self, defect: Defect) -> bool {
+    pub(super) fn has(&self, defect: InjectedDefect) -> bool {
         self.behaviour.defect == Some(defect)
     }
 }

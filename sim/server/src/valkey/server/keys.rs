@@ -1,6 +1,6 @@
 //! Key access for commands: expiry, `WATCH`, and read commands.
 
-use super::{ConnSlot, Server, Turn};
+use super::{ConnSlot, EventLoopTurn, Server};
 use crate::valkey::{Dataset, DroppedWrites, Encoding, ErrorKind, ReplOp, Reply, Value, WriteId};
 use rebound_engine::Time;
 
@@ -27,7 +27,7 @@ impl Server {
         slot: ConnSlot,
         key: u32,
         write: WriteId,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         if self.read(key, turn) == Value::Absent {
             return Reply::Int(0);
@@ -39,7 +39,7 @@ impl Server {
     /// the deletion. Every pause suspends this (`PAUSE_ACTION_EXPIRE`). A replica waits for its
     /// primary's deletion.
     #[inline]
-    pub(super) fn expire_if_needed(&mut self, key: u32, turn: &mut Turn<'_>) {
+    pub(super) fn expire_if_needed(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) {
         if self.data.is_expired(key, milliseconds(turn.now)) {
             self.expire(key);
         }
@@ -59,7 +59,7 @@ impl Server {
 
     /// `activeExpireCycle` (8.0.1, expire.c), in each `serverCron`. Valkey samples keys; the model
     /// deletes all expired ones.
-    pub(super) fn active_expire(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn active_expire(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.primary.is_some() || !self.pause.is_empty() {
             return;
         }
@@ -70,7 +70,7 @@ impl Server {
 
     /// `lookupKey`: an expired key reads as absent, even if it cannot be deleted yet.
     #[inline]
-    pub(super) fn read(&mut self, key: u32, turn: &mut Turn<'_>) -> Value {
+    pub(super) fn read(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Value {
         if self.data.is_expired(key, milliseconds(turn.now)) {
             self.expire(key);
             return Value::Absent;
@@ -80,7 +80,7 @@ impl Server {
 
     /// `GET`
     #[inline]
-    pub(super) fn get(&mut self, key: u32, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn get(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
             Value::Absent => Reply::Nil,
             Value::Text(write) => Reply::Value(write),
@@ -90,7 +90,7 @@ impl Server {
     }
 
     /// `MGET` of `key` and the `more` keys after it.
-    pub(super) fn mget(&mut self, key: u32, more: u8, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn mget(&mut self, key: u32, more: u8, turn: &mut EventLoopTurn<'_>) -> Reply {
         let keys = key..=key.saturating_add(u32::from(more));
         for key in keys.clone() {
             self.expire_if_needed(key, turn);
@@ -108,7 +108,7 @@ impl Server {
     }
 
     /// `XREAD STREAMS key 0`
-    pub(super) fn xread(&mut self, key: u32, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn xread(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
             Value::Absent => Reply::Nil,
             Value::Stream(_) => Reply::Array(1),
@@ -120,7 +120,7 @@ impl Server {
 
     /// `PFCOUNT`. No modelled command creates a HyperLogLog. A string gets a different error than
     /// other types (`isHLLObjectOrReply`, hyperloglog.c).
-    pub(super) fn pfcount(&mut self, key: u32, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn pfcount(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
             Value::Absent => Reply::Int(0),
             Value::Text(_) | Value::Number(_) => Reply::Error(ErrorKind::NotHyperLogLog),
@@ -129,7 +129,7 @@ impl Server {
     }
 
     /// `OBJECT ENCODING`
-    pub(super) fn object_encoding(&mut self, key: u32, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn object_encoding(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
             Value::Absent => Reply::Nil,
             Value::Text(_) | Value::Number(_) => Reply::Encoding(Encoding::Int),
@@ -139,7 +139,7 @@ impl Server {
     }
 
     /// Returns the number of keys that `KEYS *` lists. Unlike `DBSIZE`, it skips expired keys.
-    pub(super) fn count_live_keys(&self, turn: &Turn<'_>) -> u16 {
+    pub(super) fn count_live_keys(&self, turn: &EventLoopTurn<'_>) -> u16 {
         let now = milliseconds(turn.now);
         let there = |key: &u32| !self.data.is_expired(*key, now);
         self.data.keys().filter(there).count() as u16

@@ -6,7 +6,7 @@
 //! server.c:1595).
 
 use super::primary_link::ReplState;
-use super::{Effect, Server, Turn};
+use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::{ErrorKind, ErrorWording, LoadedFrom, ProcessEvent, ServerEvent};
 use rebound_engine::{Duration, Time};
 
@@ -17,7 +17,7 @@ const LOADED_BETWEEN_EVENTS: Duration = Duration::millis(50);
 
 /// A load in progress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Loading {
+pub(super) struct DatasetLoad {
     since: Time,
     pub(super) until: Time,
     from: LoadedFrom,
@@ -26,14 +26,19 @@ pub(super) struct Loading {
 impl Server {
     /// Starts loading. A short load never polls for events, so clients wait and none sees
     /// `-LOADING`.
-    pub(super) fn start_loading(&mut self, from: LoadedFrom, takes: Duration, turn: &mut Turn<'_>) {
+    pub(super) fn start_loading(
+        &mut self,
+        from: LoadedFrom,
+        takes: Duration,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if takes < LOADED_BETWEEN_EVENTS {
             self.stalled = takes;
             self.finish_loading(turn);
             return;
         }
         let until = turn.now + takes;
-        self.loading = Some(Loading {
+        self.loading = Some(DatasetLoad {
             since: turn.now,
             until,
             from,
@@ -53,7 +58,7 @@ impl Server {
     /// Ends loading. After a full resync the link is up, and the first ACK starts the stream. If
     /// the connection closed meanwhile, the replica notices now and can resync partially from the
     /// loaded offset.
-    pub(super) fn finish_loading(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn finish_loading(&mut self, turn: &mut EventLoopTurn<'_>) {
         if let Some(loading) = self.loading.take() {
             // `whileBlockedCron` (8.0.1, server.c:1519) counts the skipped ticks.
             let period = 1_000_000_000 / u64::from(turn.config.hz);

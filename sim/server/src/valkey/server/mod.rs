@@ -36,28 +36,30 @@ use std::sync::Arc;
 pub use self::boot::StartMode;
 pub(crate) use self::client_index::ClientIndex;
 pub use self::clock::HostClock;
-pub use self::cluster::{BusDirection, BusInput, ClusterInfo, ClusterMember, ClusterSpec, Packets};
+pub use self::cluster::{
+    BusDirection, BusInput, ClusterBusPackets, ClusterInfo, ClusterMember, ClusterSpec,
+};
 pub use self::info::{ReplicaInfo, ReplicationInfo};
-pub use self::interface::{ConnSlot, Effect, Input, LinkNo, RandomSource, Turn};
-pub use self::module::{CallOutcome, Module, ModuleContext};
-pub use self::payloads::Payloads;
+pub use self::interface::{ConnSlot, Effect, EventLoopTurn, Input, PrimaryLinkId, RandomSource};
+pub use self::module::{Module, ModuleCallOutcome, ModuleContext};
+pub use self::payloads::MessagePayloads;
 pub use self::snapshots::Snapshots;
 
-use self::boot::Disk;
-use self::client::{Blocked, ServerClient};
+use self::boot::PersistedNodeState;
+use self::client::{BlockingOperation, ServerClient};
 use self::cluster::Cluster;
 use self::info::RunId;
-use self::loading::Loading;
+use self::loading::DatasetLoad;
 use self::primary_link::PrimaryLink;
 use self::replicas::{Backlog, Replica};
-use self::shutdown::ShuttingDown;
-use self::target_holds::Hold;
+use self::shutdown::PendingShutdown;
+use self::target_holds::RedirectHold;
 use self::wait_queue::{BlockedQueue, WaitQueue};
 use crate::valkey::pause::{PauseEffect, PausePurpose, PauseTable, PausedActions};
 use crate::valkey::{
     Addr, Command, Config, Dataset, DroppedWrites, Epoch, FailoverEnd, FailoverState, LinkState,
-    Message, NodeId, ReplId, ReplicationStatus, Reply, Request, Role, ServerEvent, SlotClaim,
-    StreamEntry, Tag,
+    Message, NodeId, ReplId, ReplicationStatus, Reply, Request, RequestTag, Role, ServerEvent,
+    SlotClaim, StreamEntry,
 };
 use rebound_engine::{Duration, Time, memory, prefetch};
 use rebound_net::HostId;
@@ -85,7 +87,7 @@ pub struct Server {
     replicas: Vec<Replica>,
     failover: failover::Failover,
     /// The effect of a failover that the primary has announced to this node (target-holds).
-    hold: Hold,
+    hold: RedirectHold,
     /// The replication ID in the `PSYNC … FAILOVER` that promoted this node, while it stays a
     /// primary.
     promoted_from: Option<ReplId>,
@@ -109,10 +111,10 @@ pub struct Server {
     /// `ready_keys`: lists and streams that have grown while clients may be waiting for them.
     ready_keys: Vec<u32>,
     data: Dataset,
-    disk: Disk,
-    loading: Option<Loading>,
+    disk: PersistedNodeState,
+    loading: Option<DatasetLoad>,
     /// A `SHUTDOWN` that is waiting for replicas.
-    shutdown: Option<ShuttingDown>,
+    shutdown: Option<PendingShutdown>,
     /// Cluster bus input that waits until the server has loaded its data.
     unaccepted: VecDeque<Input>,
     /// Replication stream entries that a pause of this node holds back, in order.
@@ -158,7 +160,7 @@ impl Server {
             backlog: Backlog::default(),
             replicas: Vec::new(),
             failover: failover::Failover::default(),
-            hold: Hold::Nothing,
+            hold: RedirectHold::Nothing,
             promoted_from: None,
             redirect_epoch: Epoch::FIRST,
             pause: PauseTable::default(),
@@ -172,7 +174,7 @@ impl Server {
             module_waiters: ClientIndex::default(),
             ready_keys: Vec::new(),
             data: Dataset::default(),
-            disk: Disk::default(),
+            disk: PersistedNodeState::default(),
             loading: None,
             shutdown: None,
             unaccepted: VecDeque::new(),
@@ -286,7 +288,7 @@ impl Server {
 
     /// Runs one turn of the event loop, and returns its duration.
     #[inline]
-    pub fn turn(&mut self, turn: &mut Turn<'_>) -> Duration {
+    pub fn turn(&mut self, turn: &mut EventLoopTurn<'_>) -> Duration {
         let before = self.stream_position();
         self.handled = 0;
         for index in 0..self.inbox.len() {
@@ -306,14 +308,18 @@ impl Server {
     /// Runs the turn after a signal such as `SIGCONT` has interrupted the sleep, and returns its
     /// duration. `epoll_wait` fails with `EINTR`, so `aeProcessEvents` (8.0.1, ae.c) runs the
     /// timers before it reads any input.
-    pub fn turn_without_input(&mut self, turn: &mut Turn<'_>) -> Duration {
+    pub fn turn_without_input(&mut self, turn: &mut EventLoopTurn<'_>) -> Duration {
         let before = self.stream_position();
         self.handled = 0;
         self.finish_turn(before, turn)
     }
 
     #[inline(always)]
-    fn finish_turn(&mut self, before: invariants::ReplPosition, turn: &mut Turn<'_>) -> Duration {
+    fn finish_turn(
+        &mut self,
+        before: invariants::ReplPosition,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Duration {
         self.time_events(turn);
         self.before_sleep(turn);
         self.assert_invariants(before, turn.now);
@@ -322,7 +328,7 @@ impl Server {
     }
 
     #[inline(never)]
-    fn handle(&mut self, input: Input, turn: &mut Turn<'_>) {
+    fn handle(&mut self, input: Input, turn: &mut EventLoopTurn<'_>) {
         match input {
             Input::Request(slot, request) => self.read_request(slot, request, turn),
             Input::Closed(slot, _) => {
@@ -355,7 +361,7 @@ impl Server {
     /// Runs the due timers: `serverCron`, and the end of a save or load, which in Valkey the child
     /// process or the loading loop reports.
     #[inline(always)]
-    fn time_events(&mut self, turn: &mut Turn<'_>) {
+    fn time_events(&mut self, turn: &mut EventLoopTurn<'_>) {
         match self.loading {
             Some(loading) if loading.until > turn.now => return,
             Some(_) => self.finish_loading(turn),
@@ -372,7 +378,7 @@ impl Server {
     /// The modelled steps of `beforeSleep` (8.0.1, server.c:1595): `clusterBeforeSleep`,
     /// `blockedBeforeSleep`, GETACK, `updateFailoverStatus`, output, closing.
     #[inline(always)]
-    fn before_sleep(&mut self, turn: &mut Turn<'_>) {
+    fn before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.loading.is_none() {
             self.work_before_sleep(turn);
         }
@@ -383,7 +389,7 @@ impl Server {
     }
 
     #[inline]
-    fn work_before_sleep(&mut self, turn: &mut Turn<'_>) {
+    fn work_before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.cluster.is_some() {
             self.cluster_before_sleep(turn);
         }
@@ -426,10 +432,12 @@ impl Server {
     fn stop_waiting(&mut self, slot: ConnSlot) {
         let client = &mut self.clients[slot.0 as usize];
         match std::mem::take(&mut client.blocked) {
-            Blocked::No => {}
-            Blocked::Postponed(_) => self.postponed.remove(client.ticket),
-            Blocked::Released(_) => self.unblocked.remove(client.ticket),
-            blocked @ (Blocked::List { .. } | Blocked::Stream { .. } | Blocked::Wait { .. }) => {
+            BlockingOperation::No => {}
+            BlockingOperation::Postponed(_) => self.postponed.remove(client.ticket),
+            BlockingOperation::Released(_) => self.unblocked.remove(client.ticket),
+            blocked @ (BlockingOperation::List { .. }
+            | BlockingOperation::Stream { .. }
+            | BlockingOperation::Wait { .. }) => {
                 self.blocked.remove(client.ticket, blocked);
                 if client.blocked_call.take().is_some() {
                     self.module_waiters.remove(slot);
@@ -452,14 +460,20 @@ impl Server {
     }
 
     #[inline]
-    fn reply(&mut self, slot: ConnSlot, tag: Tag, reply: Reply, turn: &mut Turn<'_>) {
+    fn reply(
+        &mut self,
+        slot: ConnSlot,
+        tag: RequestTag,
+        reply: Reply,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         self.clients[slot.0 as usize].last_interaction = Some(turn.now);
         turn.effects
             .push(Effect::Send(slot, Message::Reply { tag, reply }));
     }
 
     /// `pauseActions` with `PAUSE_ACTIONS_CLIENT_WRITE_SET`.
-    fn pause_writes(&mut self, purpose: PausePurpose, until: Time, turn: &mut Turn<'_>) {
+    fn pause_writes(&mut self, purpose: PausePurpose, until: Time, turn: &mut EventLoopTurn<'_>) {
         let release = self
             .pause
             .pause(turn.now, purpose, until, PausedActions::WRITE_SET);
@@ -467,14 +481,14 @@ impl Server {
     }
 
     /// `unpauseActions`
-    fn unpause(&mut self, purpose: PausePurpose, turn: &mut Turn<'_>) {
+    fn unpause(&mut self, purpose: PausePurpose, turn: &mut EventLoopTurn<'_>) {
         let release = self.pause.unpause(turn.now, purpose);
         self.release(release, turn);
     }
 
     /// `unblockPostponedClients` (8.0.1, networking.c:4508), if the pause table's verdict allows
     /// it. All postponed commands run again in this turn's `beforeSleep`, in FIFO order.
-    fn release(&mut self, release: PauseEffect, turn: &mut Turn<'_>) {
+    fn release(&mut self, release: PauseEffect, turn: &mut EventLoopTurn<'_>) {
         match release {
             PauseEffect::Keep => {}
             PauseEffect::Postponed => {
@@ -495,7 +509,7 @@ impl Server {
     }
 
     /// Queues a command on the operator's connection.
-    pub fn operator(&mut self, tag: Tag, command: Command) {
+    pub fn operator(&mut self, tag: RequestTag, command: Command) {
         self.deliver(Input::Request(ConnSlot::OPERATOR, Request { tag, command }));
     }
 
@@ -542,7 +556,7 @@ impl Server {
         self.cluster.as_ref().map(|cluster| cluster.claim())
     }
 
-    pub(super) fn trace_role(&self, turn: &mut Turn<'_>) {
+    pub(super) fn trace_role(&self, turn: &mut EventLoopTurn<'_>) {
         let belief = self.replication_status();
         turn.effects.push(Effect::Note(ServerEvent::Role {
             role: belief.role,
@@ -554,7 +568,7 @@ impl Server {
         }));
     }
 
-    pub(super) fn trace_failover(&self, how: FailoverEnd, turn: &mut Turn<'_>) {
+    pub(super) fn trace_failover(&self, how: FailoverEnd, turn: &mut EventLoopTurn<'_>) {
         turn.effects.push(Effect::Note(ServerEvent::Failover {
             state: self.failover.state,
             target: self.failover.target,

@@ -5,33 +5,41 @@
 //! bytes and the values that they write. The server still handles gates, pauses, transactions,
 //! blocking, expiry and replication. It sees a module's value as a string identified by its write.
 
-use super::client::Blocked;
+use super::client::BlockingOperation;
 use super::execute::deadline;
 use super::keys::milliseconds;
-use super::{ClusterInfo, ConnSlot, ReplicationInfo, Server, Turn};
+use super::{ClusterInfo, ConnSlot, EventLoopTurn, ReplicationInfo, Server};
 use crate::valkey::sentinel_messages::EVENTS;
 use crate::valkey::{
-    Behaviour, CallId, Command, Config, ErrorKind, Gate, GateVerdict, MessageId, NodeId, ReplOp,
-    Reply, Request, Tag, TopologyId, TopologyRange, Value, WriteId,
+    Behaviour, Command, Config, ErrorKind, ExternalRequestId, Gate, GateVerdict, MessageId, NodeId,
+    ReplOp, Reply, Request, RequestTag, TopologyId, TopologyRange, Value, WriteId,
 };
 
 /// An implementation of the commands of real clients.
 pub trait Module {
     /// Returns the keys of a request, by which a cluster node routes it.
-    fn keys(&self, call: CallId) -> &[u32];
+    fn keys(&self, call: ExternalRequestId) -> &[u32];
 
     /// Returns the error that rejects a request before the gates: an unknown name, a wrong arity,
     /// or missing authentication.
-    fn refuses(&mut self, call: CallId, node: &mut ModuleContext<'_, '_>) -> Option<ErrorKind>;
+    fn refuses(
+        &mut self,
+        call: ExternalRequestId,
+        node: &mut ModuleContext<'_, '_>,
+    ) -> Option<ErrorKind>;
 
     /// Executes a request that has passed the gates.
-    fn call(&mut self, call: CallId, node: &mut ModuleContext<'_, '_>) -> CallOutcome;
+    fn call(
+        &mut self,
+        call: ExternalRequestId,
+        node: &mut ModuleContext<'_, '_>,
+    ) -> ModuleCallOutcome;
 }
 
 /// The result of a module command. It must be a reply unless the command [may
 /// block](ModuleContext::may_block).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CallOutcome {
+pub enum ModuleCallOutcome {
     /// The command completed with this reply.
     Reply(Reply),
     /// The command blocks, and is called again when one of the keys is
@@ -51,7 +59,7 @@ pub struct ModuleContext<'a, 't> {
     server: &'a mut Server,
     slot: ConnSlot,
     may_block: bool,
-    turn: &'a mut Turn<'t>,
+    turn: &'a mut EventLoopTurn<'t>,
 }
 
 impl ModuleContext<'_, '_> {
@@ -91,7 +99,7 @@ impl ModuleContext<'_, '_> {
     }
 
     /// Returns the requests that `EXEC` would run.
-    pub fn queued(&self) -> Vec<CallId> {
+    pub fn queued(&self) -> Vec<ExternalRequestId> {
         let queue = self.server.clients[self.slot.0 as usize].queue.iter();
         queue.filter_map(|(_, command)| command.call()).collect()
     }
@@ -162,7 +170,7 @@ impl ModuleContext<'_, '_> {
     }
 }
 
-impl Turn<'_> {
+impl EventLoopTurn<'_> {
     /// Returns the keys of a built-in or module command.
     pub(super) fn keys_of(&self, command: Command) -> impl Iterator<Item = u32> {
         let named = match (command.call(), &self.module) {
@@ -179,7 +187,7 @@ impl Server {
         &mut self,
         slot: ConnSlot,
         may_block: bool,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
         act: impl FnOnce(&mut dyn Module, &mut ModuleContext<'_, '_>) -> R,
     ) -> R {
         let module = turn.module.take().expect("a module's command has a module");
@@ -201,8 +209,8 @@ impl Server {
         &mut self,
         slot: ConnSlot,
         request: Request,
-        call: CallId,
-        turn: &mut Turn<'_>,
+        call: ExternalRequestId,
+        turn: &mut EventLoopTurn<'_>,
     ) -> bool {
         let error = self.with_module(slot, false, turn, |module, node| module.refuses(call, node));
         let Some(error) = error else { return false };
@@ -225,15 +233,15 @@ impl Server {
     pub(super) fn execute_in_module(
         &mut self,
         slot: ConnSlot,
-        tag: Tag,
-        call: CallId,
-        turn: &mut Turn<'_>,
+        tag: RequestTag,
+        call: ExternalRequestId,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
-            CallOutcome::Reply(reply) => return Some(reply),
-            CallOutcome::Execute(command) => self.execute(slot, tag, command, turn),
-            CallOutcome::Block { keys, timeout_ms } => {
-                let blocked = Blocked::List {
+            ModuleCallOutcome::Reply(reply) => return Some(reply),
+            ModuleCallOutcome::Execute(command) => self.execute(slot, tag, command, turn),
+            ModuleCallOutcome::Block { keys, timeout_ms } => {
+                let blocked = BlockingOperation::List {
                     tag,
                     key: keys[0],
                     write: WriteId::NONE,
@@ -254,30 +262,33 @@ impl Server {
     pub(super) fn call_in_module(
         &mut self,
         slot: ConnSlot,
-        call: CallId,
-        turn: &mut Turn<'_>,
+        call: ExternalRequestId,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         match self.with_module(slot, false, turn, |module, node| module.call(call, node)) {
-            CallOutcome::Reply(reply) => reply,
-            CallOutcome::Block { .. } | CallOutcome::Execute(_) => unreachable!("it may not block"),
+            ModuleCallOutcome::Reply(reply) => reply,
+            ModuleCallOutcome::Block { .. } | ModuleCallOutcome::Execute(_) => {
+                unreachable!("it may not block")
+            }
         }
     }
 
     /// `handleClientsBlockedOnKey` (8.0.1, blocked.c): reruns the commands that wait for `key` in
     /// FIFO order, until one blocks again.
-    pub(super) fn serve_module_calls(&mut self, key: u32, turn: &mut Turn<'_>) {
+    pub(super) fn serve_module_calls(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) {
         loop {
             let Some(slot) = self.module_waiters.of(key).next() else {
                 return;
             };
             let client = &self.clients[slot.0 as usize];
-            let (Blocked::List { tag, .. }, Some(call)) = (client.blocked, client.blocked_call)
+            let (BlockingOperation::List { tag, .. }, Some(call)) =
+                (client.blocked, client.blocked_call)
             else {
                 unreachable!("whoever awaits a key is blocked");
             };
             match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
-                CallOutcome::Reply(reply) => self.unblock(slot, tag, reply, turn),
-                CallOutcome::Block { .. } | CallOutcome::Execute(_) => return,
+                ModuleCallOutcome::Reply(reply) => self.unblock(slot, tag, reply, turn),
+                ModuleCallOutcome::Block { .. } | ModuleCallOutcome::Execute(_) => return,
             }
         }
     }

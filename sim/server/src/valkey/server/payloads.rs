@@ -1,32 +1,34 @@
-//! Side tables for message payloads, and the constructor of [`Turn`].
+//! Side tables for message payloads, and the constructor of [`EventLoopTurn`].
 
-use super::{Effect, Packets, RandomSource, Snapshots, Turn};
-use crate::valkey::{AddressBook, Behaviour, Config, ElementLog, InfoFieldsLog, Topologies};
+use super::{ClusterBusPackets, Effect, EventLoopTurn, RandomSource, Snapshots};
+use crate::valkey::{
+    AddressBook, Behaviour, ClusterSlotsReplies, Config, InfoFieldsLog, MgetValueTable,
+};
 use rebound_engine::Time;
 
 /// The variable-size payloads of a run's messages.
 ///
 /// Messages are small and `Copy`, so they carry an index into one of these tables. All servers
-/// that exchange messages must therefore share one `Payloads`.
+/// that exchange messages must therefore share one `MessagePayloads`.
 #[derive(Debug, Default)]
 #[non_exhaustive]
-pub struct Payloads {
+pub struct MessagePayloads {
     /// Datasets of full resyncs.
     pub snapshots: Snapshots,
     /// Values in replies to `MGET`.
-    pub elements: ElementLog,
+    pub elements: MgetValueTable,
     /// Packets of the cluster bus.
-    pub packets: Packets,
+    pub packets: ClusterBusPackets,
     /// Replies to `CLUSTER SLOTS`.
-    pub topologies: Topologies,
+    pub topologies: ClusterSlotsReplies,
     /// Fields of replies to `INFO`.
     pub particulars: InfoFieldsLog,
 }
 
-impl Payloads {
+impl MessagePayloads {
     /// Lends the tables to one server for one turn of its event loop.
     ///
-    /// The turn has no [`Turn::module`], and its [`Turn::pops_until`] is [`Time::NEVER`].
+    /// The turn has no [`EventLoopTurn::module`], and its [`EventLoopTurn::pops_until`] is [`Time::NEVER`].
     #[inline]
     pub fn turn<'a>(
         &'a mut self,
@@ -36,8 +38,8 @@ impl Payloads {
         addresses: &'a AddressBook,
         chance: &'a mut dyn RandomSource,
         effects: &'a mut Vec<Effect>,
-    ) -> Turn<'a> {
-        Turn {
+    ) -> EventLoopTurn<'a> {
+        EventLoopTurn {
             now,
             pops_until: Time::NEVER,
             config,

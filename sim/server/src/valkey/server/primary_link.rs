@@ -2,11 +2,11 @@
 //! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
 
 use super::blocked::RoleChange;
-use super::{Effect, LinkNo, Server, Turn};
+use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
-    Addr, AddressBook, Command, Defect, DualChannelReply, ErrorKind, FailoverEnd, FailoverState,
-    LinkState, Message, Offset, Promotion, ReplId, ReplOp, Reply, SnapshotId, SnapshotReader,
-    StreamEntry,
+    Addr, AddressBook, Command, DualChannelReply, ErrorKind, FailoverEnd, FailoverState,
+    InjectedDefect, LinkState, Message, Offset, Promotion, ReplId, ReplOp, Reply, SnapshotId,
+    SnapshotReader, StreamEntry,
 };
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
@@ -54,7 +54,7 @@ pub(super) enum ReplState {
 /// The link to the primary.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct PrimaryLink {
-    pub(super) number: LinkNo,
+    pub(super) number: PrimaryLinkId,
     pub(super) repl_state: ReplState,
     /// `repl_transfer_lastio`, and the last interaction once connected.
     pub(super) last_io: Time,
@@ -107,7 +107,7 @@ impl Server {
     pub(super) fn replicaof_command(
         &mut self,
         primary: Option<Addr>,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         if self.failover.state != FailoverState::NoFailover {
             return Reply::Error(ErrorKind::ReplicaOfFailingOver);
@@ -131,7 +131,7 @@ impl Server {
         &mut self,
         primary: Addr,
         change: RoleChange,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let was_primary = self.primary.is_none();
         if !was_primary && self.link.repl_state == ReplState::Connected {
@@ -147,7 +147,7 @@ impl Server {
         &mut self,
         primary: Addr,
         change: RoleChange,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let was_primary = self.primary.is_none();
         self.primary = Some(primary);
@@ -172,7 +172,7 @@ impl Server {
 
     /// `replicationUnsetPrimary` (8.0.1, replication.c:3810): the node becomes a primary with a new
     /// replication ID, and disconnects its replicas so that they learn of it.
-    pub(super) fn replication_unset_primary(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn replication_unset_primary(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.primary = None;
         self.close_link(turn);
         self.held_stream.clear();
@@ -188,17 +188,17 @@ impl Server {
     }
 
     /// `shiftReplicationId` (8.0.1, replication.c:1836)
-    fn shift_replication_id(&mut self, turn: &Turn<'_>) {
-        if turn.has(Defect::ReplidKept) {
+    fn shift_replication_id(&mut self, turn: &EventLoopTurn<'_>) {
+        if turn.has(InjectedDefect::ReplidKept) {
             return;
         }
-        let is_kept = !turn.has(Defect::SecondReplidForgotten);
+        let is_kept = !turn.has(InjectedDefect::SecondReplidForgotten);
         self.replid2 = is_kept.then_some(self.replid);
         self.second_replid_offset = self.offset + 1;
         self.replid = self.new_replid();
     }
 
-    pub(super) fn close_link(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn close_link(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.link.is_dialled() {
             turn.effects.push(Effect::LinkClose(self.link.number));
         }
@@ -207,7 +207,7 @@ impl Server {
 
     /// `connectWithPrimary` (8.0.1, replication.c:3680). A primary connects only to the target of
     /// its failover (demote-when-connected).
-    pub(super) fn connect_with_primary(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn connect_with_primary(&mut self, turn: &mut EventLoopTurn<'_>) {
         let Some(primary) = self.primary.or(self.failover.candidate()) else {
             return;
         };
@@ -217,14 +217,14 @@ impl Server {
         turn.effects.push(Effect::Dial(self.link.number, primary));
     }
 
-    pub(super) fn send_primary(&mut self, command: Command, turn: &mut Turn<'_>) {
+    pub(super) fn send_primary(&mut self, command: Command, turn: &mut EventLoopTurn<'_>) {
         let request = Message::own(command);
         turn.effects
             .push(Effect::LinkSend(self.link.number, request));
     }
 
     /// Starts the handshake with PING.
-    pub(super) fn link_connected(&mut self, link: LinkNo, turn: &mut Turn<'_>) {
+    pub(super) fn link_connected(&mut self, link: PrimaryLinkId, turn: &mut EventLoopTurn<'_>) {
         if link != self.link.number || self.link.repl_state != ReplState::Connecting {
             return;
         }
@@ -238,7 +238,12 @@ impl Server {
     /// Under [`Promotion::Idempotent`] an old primary retries an unanswered PSYNC, unless the
     /// connection is refused. In that case the target's process has died, and its promotion is not
     /// persisted.
-    pub(super) fn link_failed(&mut self, link: LinkNo, why: ConnectFailure, turn: &mut Turn<'_>) {
+    pub(super) fn link_failed(
+        &mut self,
+        link: PrimaryLinkId,
+        why: ConnectFailure,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let psync_unanswered = link == self.link.number
             && self.link.repl_state == ReplState::Connecting
             && self.failover.psync_sent;
@@ -263,7 +268,7 @@ impl Server {
     ///   download thread is polled only by `replicationCron`.
     /// - Once connected, `replicationHandlePrimaryDisconnection` (8.0.1, replication.c:3865)
     ///   reconnects at once.
-    pub(super) fn link_lost(&mut self, link: LinkNo, turn: &mut Turn<'_>) {
+    pub(super) fn link_lost(&mut self, link: PrimaryLinkId, turn: &mut EventLoopTurn<'_>) {
         if link != self.link.number || !self.link.is_dialled() {
             return;
         }
@@ -277,7 +282,7 @@ impl Server {
             | ReplState::ReceiveAddress
             | ReplState::ReceiveCapa(_)
             | ReplState::Ready => {
-                if turn.has(Defect::NothingRetried) {
+                if turn.has(InjectedDefect::NothingRetried) {
                     self.psync_failed(turn);
                 }
             }
@@ -318,29 +323,34 @@ impl Server {
     /// Caches the replication ID and offset for a partial resync, as `freeClient` does. It caches
     /// nothing for a primary client that is blocked by a pause, so `PSYNC ? -1` follows (7.2.7,
     /// networking.c:1586; 8.0.1, networking.c:1675).
-    fn cache_primary(&mut self, turn: &Turn<'_>) {
+    fn cache_primary(&mut self, turn: &EventLoopTurn<'_>) {
         let blocked = !self.held_stream.is_empty();
-        let kept = !blocked && !turn.has(Defect::PlaceForgotten);
+        let kept = !blocked && !turn.has(InjectedDefect::PlaceForgotten);
         self.cached = kept.then_some((self.replid, self.offset));
         self.held_stream.clear();
         self.link.down_since = Some(turn.now);
     }
 
     /// Closes the link to try again at the next `replicationCron`.
-    fn retry_link(&mut self, turn: &mut Turn<'_>) {
+    fn retry_link(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.close_link(turn);
         self.link.repl_state = ReplState::Connect;
     }
 
     /// Handles a refused or interrupted PSYNC, which aborts a failover.
-    fn psync_failed(&mut self, turn: &mut Turn<'_>) {
+    fn psync_failed(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.failover.state == FailoverState::InProgress {
             self.abort_failover(FailoverEnd::Rejected, turn);
         }
     }
 
     /// Handles a message from the primary.
-    pub(super) fn link_message(&mut self, link: LinkNo, message: Message, turn: &mut Turn<'_>) {
+    pub(super) fn link_message(
+        &mut self,
+        link: PrimaryLinkId,
+        message: Message,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if link != self.link.number || !self.link.is_dialled() {
             return;
         }
@@ -355,7 +365,7 @@ impl Server {
     }
 
     /// `syncWithPrimary` (8.0.1, replication.c:3333)
-    fn handshake_reply(&mut self, reply: Reply, turn: &mut Turn<'_>) {
+    fn handshake_reply(&mut self, reply: Reply, turn: &mut EventLoopTurn<'_>) {
         match self.link.repl_state {
             ReplState::ReceivePing => {
                 // -NOAUTH counts as a valid reply.
@@ -417,7 +427,7 @@ impl Server {
     }
 
     /// `PSYNC replid offset [FAILOVER]` (8.0.1, replication.c:3044)
-    pub(super) fn send_psync(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn send_psync(&mut self, turn: &mut EventLoopTurn<'_>) {
         let failover = self.failover.state == FailoverState::InProgress;
         let (replid, offset) = match self.cached {
             Some((replid, offset)) => (Some(replid), offset + 1),
@@ -438,7 +448,7 @@ impl Server {
     }
 
     /// Handles the reply to PSYNC, which also decides a failover (8.0.1, replication.c:3564).
-    fn psync_reply(&mut self, reply: Reply, turn: &mut Turn<'_>) {
+    fn psync_reply(&mut self, reply: Reply, turn: &mut EventLoopTurn<'_>) {
         match reply {
             Reply::NewLine => {}
             Reply::Continue { replid, epoch } => {
@@ -518,14 +528,14 @@ impl Server {
         }
     }
 
-    fn failover_succeeded(&mut self, turn: &mut Turn<'_>) {
+    fn failover_succeeded(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.failover.state == FailoverState::InProgress {
             self.clear_failover_state(FailoverEnd::Success, turn);
         }
     }
 
     /// Applies an entry from the primary, unless a pause of this node holds it back.
-    pub(super) fn receive_stream(&mut self, entry: StreamEntry, turn: &mut Turn<'_>) {
+    pub(super) fn receive_stream(&mut self, entry: StreamEntry, turn: &mut EventLoopTurn<'_>) {
         if self.link.repl_state != ReplState::Connected {
             return;
         }
@@ -537,20 +547,20 @@ impl Server {
     }
 
     /// Applies held-back entries, up to the first one that is still paused.
-    pub(super) fn apply_held_stream(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn apply_held_stream(&mut self, turn: &mut EventLoopTurn<'_>) {
         while let Some(entry) = self.held_stream.front().copied() {
             if self.stream_is_paused(entry.op) {
                 return;
             }
             self.held_stream.pop_front();
-            if !turn.has(Defect::PausedStreamLost) {
+            if !turn.has(InjectedDefect::PausedStreamLost) {
                 self.apply_stream(entry, turn);
             }
         }
     }
 
     /// Executes a stream entry and forwards it unchanged to the node's own replicas.
-    fn apply_stream(&mut self, entry: StreamEntry, turn: &mut Turn<'_>) {
+    fn apply_stream(&mut self, entry: StreamEntry, turn: &mut EventLoopTurn<'_>) {
         let end = entry.end.bytes();
         assert!(end > self.offset, "the stream has no repetitions");
         match entry.op {
@@ -577,7 +587,7 @@ impl Server {
             | ReplOp::Expired(_) => {
                 // On a writable replica the key may have another type, and then stays unchanged.
                 let _ = self.data.apply(entry.op);
-                if turn.has(Defect::WritesReplicatedTwice) {
+                if turn.has(InjectedDefect::WritesReplicatedTwice) {
                     let _ = self.data.apply(entry.op);
                 }
                 self.touch_watched(entry.op);
@@ -586,7 +596,7 @@ impl Server {
         let before = self.offset;
         self.offset = end;
         self.backlog.push(end, entry.op);
-        if turn.has(Defect::AcknowledgedAtOnce) {
+        if turn.has(InjectedDefect::AcknowledgedAtOnce) {
             self.send_ack(turn);
         }
         match entry.op {
@@ -618,7 +628,7 @@ impl Server {
     }
 
     /// `replicationSendAck` (8.0.1, replication.c:4003)
-    pub(super) fn send_ack(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn send_ack(&mut self, turn: &mut EventLoopTurn<'_>) {
         let offset = self.offset;
         self.send_primary(Command::ReplConfAck(offset.into()), turn);
     }

@@ -1,12 +1,13 @@
 //! `processCommand`: a command passes the gates of the node's behaviour, in their order.
 
-use super::client::Blocked;
+use super::client::BlockingOperation;
 use super::loading::loading_error;
-use super::target_holds::Hold;
-use super::{ConnSlot, Effect, Server, Turn};
+use super::target_holds::RedirectHold;
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    AddressBook, Command, CommandKind, Defect, ErrorKind, ErrorWording, FailoverState, Flags, Gate,
-    GateVerdict, LinkState, RedirectInMulti, Reply, Request, ServerEvent, Tag, WhileInProgress,
+    AddressBook, Command, CommandKind, ErrorKind, ErrorWording, FailoverState, Flags, Gate,
+    GateVerdict, InjectedDefect, LinkState, RedirectDuringFailover, RedirectInMulti, Reply,
+    Request, RequestTag, ServerEvent,
 };
 
 /// A single gate's decision on a command.
@@ -23,7 +24,12 @@ enum GateDecision {
 impl Server {
     /// Processes a request, or queues it behind the connection's blocked command.
     #[inline(always)]
-    pub(super) fn read_request(&mut self, slot: ConnSlot, request: Request, turn: &mut Turn<'_>) {
+    pub(super) fn read_request(
+        &mut self,
+        slot: ConnSlot,
+        request: Request,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let client = &mut self.clients[slot.0 as usize];
         if client.closing || !client.is_open() {
             return;
@@ -38,7 +44,7 @@ impl Server {
 
     /// `processPendingCommandAndInputBuffer`: processes queued requests after a client is
     /// unblocked.
-    pub(super) fn process_pending_input(&mut self, slot: ConnSlot, turn: &mut Turn<'_>) {
+    pub(super) fn process_pending_input(&mut self, slot: ConnSlot, turn: &mut EventLoopTurn<'_>) {
         loop {
             let client = &mut self.clients[slot.0 as usize];
             if client.is_waiting() || client.closing || !client.is_open() {
@@ -57,7 +63,7 @@ impl Server {
         &mut self,
         slot: ConnSlot,
         request: Request,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         self.handled += 1;
         if let Command::Module(_, call) = request.command
@@ -104,7 +110,7 @@ impl Server {
             GateVerdict::Postponed(_) => {
                 // `blockPostponeClient` (8.0.1, blocked.c:613): at the end of the list.
                 let client = &mut self.clients[slot.0 as usize];
-                client.blocked = Blocked::Postponed(request);
+                client.blocked = BlockingOperation::Postponed(request);
                 client.ticket = self.postponed.push(slot);
             }
             GateVerdict::Rejected(_, error) => {
@@ -125,7 +131,7 @@ impl Server {
         slot: ConnSlot,
         kind: CommandKind,
         flags: Flags,
-        turn: &Turn<'_>,
+        turn: &EventLoopTurn<'_>,
     ) -> u16 {
         let mut active = 0;
         macro_rules! evaluate_gate {
@@ -153,7 +159,7 @@ impl Server {
         request: &Request,
         kind: CommandKind,
         flags: Flags,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<GateVerdict> {
         let mut gates = turn.behaviour.gates.iter().copied();
         while active != 0
@@ -168,7 +174,7 @@ impl Server {
                 }
                 GateDecision::Pass | GateDecision::RouteByKeys => continue,
                 GateDecision::Redirect => match self.primary {
-                    Some(_) if turn.has(Defect::RedirectsToItself) => {
+                    Some(_) if turn.has(InjectedDefect::RedirectsToItself) => {
                         GateVerdict::Redirected(gate, AddressBook::of(self.node))
                     }
                     Some(primary) => GateVerdict::Redirected(gate, primary),
@@ -183,7 +189,12 @@ impl Server {
 
     /// Returns the command's flags. EXEC combines those of the queued commands.
     #[inline]
-    fn effective_flags(&self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) -> Flags {
+    fn effective_flags(
+        &self,
+        slot: ConnSlot,
+        kind: CommandKind,
+        turn: &EventLoopTurn<'_>,
+    ) -> Flags {
         let redis = &turn.behaviour.redis;
         let own = redis.flags(kind);
         if kind != CommandKind::Exec {
@@ -209,7 +220,7 @@ impl Server {
         slot: ConnSlot,
         kind: CommandKind,
         flags: Flags,
-        turn: &Turn<'_>,
+        turn: &EventLoopTurn<'_>,
     ) -> GateDecision {
         let client = &self.clients[slot.0 as usize];
         match gate {
@@ -301,7 +312,7 @@ impl Server {
     /// Evaluates the redirect gate on a replica, for a client with the capability. Valkey ignores
     /// the link, the pause, and whether `primary_host` really is a primary.
     #[inline]
-    fn redirect(&self, flags: Flags, readonly: bool, turn: &Turn<'_>) -> GateDecision {
+    fn redirect(&self, flags: Flags, readonly: bool, turn: &EventLoopTurn<'_>) -> GateDecision {
         if self.cluster.is_some() {
             // The cluster gate has already redirected commands with keys.
             let by_data = flags.any(Flags::WRITE.with(Flags::READ));
@@ -311,21 +322,21 @@ impl Server {
                 GateDecision::Pass
             };
         }
-        let served = readonly && !turn.has(Defect::ReadersRedirected);
+        let served = readonly && !turn.has(InjectedDefect::ReadersRedirected);
         if !flags.any(Flags::WRITE) && (served || !flags.any(Flags::READ)) {
             return GateDecision::Pass;
         }
         if self.failover.state != FailoverState::InProgress {
             // Only under target-holds does a target know of the failover.
             return match self.hold {
-                Hold::Nothing => GateDecision::Redirect,
-                Hold::Redirects => GateDecision::Postpone,
+                RedirectHold::Nothing => GateDecision::Redirect,
+                RedirectHold::Redirects => GateDecision::Postpone,
             };
         }
         match turn.behaviour.while_in_progress {
-            WhileInProgress::Redirect => GateDecision::Redirect,
-            WhileInProgress::FallThrough => GateDecision::Pass,
-            WhileInProgress::Postpone => GateDecision::Postpone,
+            RedirectDuringFailover::Redirect => GateDecision::Redirect,
+            RedirectDuringFailover::FallThrough => GateDecision::Pass,
+            RedirectDuringFailover::Postpone => GateDecision::Postpone,
         }
     }
 
@@ -335,7 +346,7 @@ impl Server {
         &mut self,
         slot: ConnSlot,
         kind: CommandKind,
-        turn: &Turn<'_>,
+        turn: &EventLoopTurn<'_>,
     ) {
         match turn.behaviour.redirect_in_multi {
             RedirectInMulti::LeaveUntouched => {}
@@ -382,10 +393,10 @@ impl Server {
     pub(super) fn trace_gate(
         &self,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         command: CommandKind,
         verdict: GateVerdict,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         // The operator's commands are traced with their replies.
         let Some(peer) = self.clients[slot.0 as usize]
@@ -424,7 +435,7 @@ fn unknown_command_error(kind: CommandKind) -> Option<ErrorKind> {
 
 /// Evaluates the gate for a `NO_MULTI` command inside MULTI. 9.0 names the command in the error. Up
 /// to 7.2, MULTI and WATCH pass and return their own errors.
-fn no_multi(kind: CommandKind, turn: &Turn<'_>) -> GateDecision {
+fn no_multi(kind: CommandKind, turn: &EventLoopTurn<'_>) -> GateDecision {
     let (multi, watch) = (kind == CommandKind::Multi, kind == CommandKind::Watch);
     GateDecision::Reject(match turn.behaviour.wording {
         ErrorWording::V6_2 | ErrorWording::V7_2 if multi || watch => return GateDecision::Pass,

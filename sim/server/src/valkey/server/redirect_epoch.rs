@@ -8,13 +8,13 @@
 //! A target that is not promoted yet still has the previous epoch, so clients recognise its
 //! redirects as stale.
 
-use super::{Server, Turn};
+use super::{EventLoopTurn, Server};
 use crate::valkey::{Addr, Epoch, Redirect, RedirectEpoch, RedirectKind, Reply};
 
 impl Server {
     /// Returns a `-REDIRECT` to `to`.
     #[inline]
-    pub(super) fn redirect_to(&self, to: Addr, turn: &Turn<'_>) -> Reply {
+    pub(super) fn redirect_to(&self, to: Addr, turn: &EventLoopTurn<'_>) -> Reply {
         Reply::Redirect(Redirect {
             epoch: self.advertised_epoch(turn),
             ..Redirect::new(RedirectKind::Redirect, to, self.replication_status())
@@ -23,7 +23,7 @@ impl Server {
 
     /// Returns the epoch to send in redirects and in the PSYNC exchange.
     #[inline]
-    pub(super) fn advertised_epoch(&self, turn: &Turn<'_>) -> Option<Epoch> {
+    pub(super) fn advertised_epoch(&self, turn: &EventLoopTurn<'_>) -> Option<Epoch> {
         match turn.behaviour.redirect_epoch {
             RedirectEpoch::Absent => None,
             RedirectEpoch::Carried => Some(self.redirect_epoch),
@@ -31,7 +31,7 @@ impl Server {
     }
 
     /// Increments the epoch after the node has changed its own role.
-    pub(super) fn increment_epoch(&mut self, turn: &Turn<'_>) {
+    pub(super) fn increment_epoch(&mut self, turn: &EventLoopTurn<'_>) {
         match turn.behaviour.redirect_epoch {
             RedirectEpoch::Absent => {}
             RedirectEpoch::Carried => self.redirect_epoch = self.redirect_epoch.next(),

@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
-use super::{ConnSlot, Effect, Server, Turn};
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Addr, Demotion, EmptyStream, FailoverState, Message, ReplOp, Reply, SnapshotId, StreamEntry,
-    Tag,
+    Addr, Demotion, EmptyReplStreamRule, FailoverState, Message, ReplOp, Reply, RequestTag,
+    SnapshotId, StreamEntry,
 };
 use rebound_engine::Time;
 
@@ -158,7 +158,7 @@ impl Server {
     }
 
     /// Returns the number of replicas that count for `min-replicas-to-write`.
-    pub(super) fn good_replicas(&self, turn: &Turn<'_>) -> u32 {
+    pub(super) fn good_replicas(&self, turn: &EventLoopTurn<'_>) -> u32 {
         let good = |replica: &&Replica| {
             replica.is_online()
                 && self.clock.seconds(replica.acked_at, turn.now)
@@ -168,7 +168,12 @@ impl Server {
     }
 
     /// `REPLCONF ACK`, which gets no reply.
-    pub(super) fn replconf_ack(&mut self, slot: ConnSlot, offset: u64, turn: &mut Turn<'_>) {
+    pub(super) fn replconf_ack(
+        &mut self,
+        slot: ConnSlot,
+        offset: u64,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if let Some(replica) = self
             .replicas
             .iter_mut()
@@ -179,7 +184,7 @@ impl Server {
             if replica.state == ReplicaState::WaitAck {
                 replica.state = ReplicaState::Online;
                 // `replicaStartCommandStream`
-                if self.offset == 0 && turn.behaviour.empty_stream == EmptyStream::Ping {
+                if self.offset == 0 && turn.behaviour.empty_stream == EmptyReplStreamRule::Ping {
                     self.propagate(ReplOp::Ping);
                 }
             }
@@ -210,7 +215,7 @@ impl Server {
     /// Sends each replica its unsent part of the stream. Entries that were queued before a demotion
     /// still drain.
     #[inline]
-    pub(super) fn flush_replicas(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn flush_replicas(&mut self, turn: &mut EventLoopTurn<'_>) {
         let mut least = u64::MAX;
         for replica in &mut self.replicas {
             if replica.state == ReplicaState::Online && replica.sent < self.offset {
@@ -231,7 +236,7 @@ impl Server {
     /// It also adds a PING to the stream every `repl-ping-replica-period` runs (8.0.1,
     /// replication.c:4543). Only a failover with TIMEOUT, or a cluster's manual failover,
     /// suppresses that.
-    pub(super) fn replicas_cron(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn replicas_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         let period = u64::from(turn.config.repl_ping_replica_period.max(1));
         if self.replication_cron_loops.is_multiple_of(period) && !self.replicas.is_empty() {
             // PINGs that are as frequent as ACKs can keep a replica from ever catching up. Cluster
@@ -257,7 +262,7 @@ impl Server {
             match replica.state {
                 ReplicaState::WaitSave { .. } => {
                     let newline = Message::Reply {
-                        tag: Tag::own(0),
+                        tag: RequestTag::own(0),
                         reply: Reply::NewLine,
                     };
                     turn.effects.push(Effect::Send(replica.slot, newline));

@@ -1,6 +1,6 @@
 //! Execution of scripts and functions that have passed the gates.
 
-use super::{ConnSlot, Server, Turn};
+use super::{ConnSlot, EventLoopTurn, Server};
 use crate::valkey::{ErrorKind, ErrorWording, ReplOp, Reply, Script};
 
 impl Server {
@@ -10,7 +10,7 @@ impl Server {
         slot: ConnSlot,
         script: Script,
         key: u32,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         match script {
             // In 6.2 a shebang is a Lua syntax error.
@@ -38,7 +38,7 @@ impl Server {
     /// `scriptVerifyWriteCommandAllow` (8.0.1, script.c; `luaRedisGenericCommand` in 6.2). The
     /// gates cannot know that a script without a shebang writes, so the write itself is checked.
     /// `server.call` appends the script location to the error, and 6.2 prepends it.
-    pub(super) fn may_write_in_script(&self, turn: &Turn<'_>) -> Result<(), ErrorKind> {
+    pub(super) fn may_write_in_script(&self, turn: &EventLoopTurn<'_>) -> Result<(), ErrorKind> {
         let wording = turn.behaviour.wording;
         if self.primary.is_some() {
             // `scriptVerifyClusterState`: the slot belongs to the node's primary.

@@ -4,22 +4,22 @@
 //! A shutdown ignores a failover in progress. 6.2 does not wait for replicas.
 
 use super::replicas::Replica;
-use super::{ConnSlot, Effect, Server, Turn};
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
     BaseVersion, ClusterFailover, Config, ErrorKind, NodeId, Persistence, ProcessEvent, ReplOp,
-    Reply, ServerEvent, Shutdown, Tag,
+    Reply, RequestTag, ServerEvent, Shutdown,
 };
 use rebound_engine::Time;
 
 /// A `SHUTDOWN` that waits for replicas.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct ShuttingDown {
+pub(super) struct PendingShutdown {
     how: Shutdown,
     /// `shutdown_mstime`
     until: Time,
     /// The clients that sent `SHUTDOWN`. They get a reply only if it is aborted.
-    clients: Vec<(ConnSlot, Tag)>,
+    clients: Vec<(ConnSlot, RequestTag)>,
 }
 
 impl Server {
@@ -27,9 +27,9 @@ impl Server {
     pub(super) fn shutdown_command(
         &mut self,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         how: Shutdown,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         let waits = turn.behaviour.redis.shutdown_waits;
         if (how.failover && !has_failover(turn.behaviour.base)) || (how.now && !waits) {
@@ -53,7 +53,7 @@ impl Server {
             self.send_getack();
         }
         self.pause_writes(PausePurpose::DuringShutdown, Time::NEVER, turn);
-        self.shutdown = Some(ShuttingDown {
+        self.shutdown = Some(PendingShutdown {
             how,
             until: turn.now + limit,
             clients: vec![(slot, tag)],
@@ -62,7 +62,7 @@ impl Server {
     }
 
     /// `SHUTDOWN ABORT` (`abortShutdown`, `cancelShutdown`)
-    pub(super) fn shutdown_abort_command(&mut self, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn shutdown_abort_command(&mut self, turn: &mut EventLoopTurn<'_>) -> Reply {
         if !turn.behaviour.redis.shutdown_waits {
             return Reply::Error(ErrorKind::Syntax);
         }
@@ -80,7 +80,7 @@ impl Server {
 
     /// The shutdown check in `serverCron`: exits once the replicas have caught up or the timeout
     /// has expired. Returns whether the process exits.
-    pub(super) fn shutdown_cron(&mut self, turn: &mut Turn<'_>) -> bool {
+    pub(super) fn shutdown_cron(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let Some(shutdown) = &self.shutdown else {
             return false;
         };
@@ -103,7 +103,7 @@ impl Server {
     }
 
     /// `finishShutdown` saves the data if there are save points, unless they are still loading.
-    fn finish_shutdown(&mut self, how: Shutdown, turn: &mut Turn<'_>) {
+    fn finish_shutdown(&mut self, how: Shutdown, turn: &mut EventLoopTurn<'_>) {
         let ends = ProcessEvent::ShutsDown {
             lagging: self.lagging(),
         };
@@ -136,7 +136,11 @@ impl Server {
     }
 
     /// `CLUSTER FAILOVER FORCE REPLICAID id`, from the primary.
-    pub(super) fn handle_takeover_request(&mut self, replica: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn handle_takeover_request(
+        &mut self,
+        replica: NodeId,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if replica == self.node && has_failover(turn.behaviour.base) {
             self.cluster_failover_command(ClusterFailover::Force, turn);
         }

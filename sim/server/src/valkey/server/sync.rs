@@ -2,11 +2,11 @@
 
 use super::primary_link::ReplState;
 use super::replicas::{Replica, ReplicaState};
-use super::{ConnSlot, Effect, Server, Turn};
+use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Defect, DropCause, DroppedWrites, Epoch, ErrorKind, FailoverState, LinkState, LoadedFrom,
-    Message, Promotion, PromotionCheck, ReplId, Reply, Resync, ServerEvent, SnapshotId,
-    SnapshotReader, Tag,
+    DropCause, DroppedWrites, Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState,
+    LoadedFrom, Message, Promotion, PromotionCheck, ReplId, Reply, RequestTag, Resync, ServerEvent,
+    SnapshotId, SnapshotReader,
 };
 
 impl Server {
@@ -18,11 +18,11 @@ impl Server {
     pub(super) fn sync_command(
         &mut self,
         slot: ConnSlot,
-        tag: Tag,
+        tag: RequestTag,
         (replid, offset): (Option<ReplId>, u64),
         failover: bool,
         epoch: Option<Epoch>,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         if self.clients[slot.0 as usize].replica {
             return None;
@@ -48,7 +48,7 @@ impl Server {
                     }
                     PromotionCheck::Link | PromotionCheck::Nothing => {}
                 }
-                if !turn.has(Defect::NeverPromoted) {
+                if !turn.has(InjectedDefect::NeverPromoted) {
                     self.replication_unset_primary(turn);
                     self.promoted_from = replid;
                 }
@@ -84,7 +84,7 @@ impl Server {
             self.replicas.push(replica);
             let replid = self.replid;
             let epoch = self.advertised_epoch(turn);
-            if !(failover && turn.has(Defect::PromotionUnanswered)) {
+            if !(failover && turn.has(InjectedDefect::PromotionUnanswered)) {
                 self.reply(slot, tag, Reply::Continue { replid, epoch }, turn);
             }
             return None;
@@ -111,7 +111,12 @@ impl Server {
     }
 
     /// `primaryTryPartialResynchronization` (8.0.1, replication.c:830)
-    fn try_partial_resync(&self, replid: Option<ReplId>, offset: u64, turn: &Turn<'_>) -> Resync {
+    fn try_partial_resync(
+        &self,
+        replid: Option<ReplId>,
+        offset: u64,
+        turn: &EventLoopTurn<'_>,
+    ) -> Resync {
         let Some(replid) = replid else {
             return Resync::NoHistory;
         };
@@ -119,7 +124,7 @@ impl Server {
             if Some(replid) != self.replid2 {
                 return Resync::OtherHistory;
             }
-            if offset > self.second_replid_offset && !turn.has(Defect::DivergenceAccepted) {
+            if offset > self.second_replid_offset && !turn.has(InjectedDefect::DivergenceAccepted) {
                 return Resync::AheadOfHistory;
             }
         }
@@ -133,7 +138,7 @@ impl Server {
     }
 
     /// `startBgsaveForReplication`: takes one snapshot for all waiting replicas.
-    pub(super) fn start_save(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn start_save(&mut self, turn: &mut EventLoopTurn<'_>) {
         let snapshot = turn.snapshots.store(&self.data);
         let (replid, offset) = (self.replid, self.offset);
         let epoch = self.advertised_epoch(turn);
@@ -143,7 +148,7 @@ impl Server {
                 replica.state = ReplicaState::Saving { until, snapshot };
                 replica.sent = offset;
                 let reply = Message::Reply {
-                    tag: Tag::own(0),
+                    tag: RequestTag::own(0),
                     reply: Reply::FullResync {
                         replid,
                         offset: offset.into(),
@@ -157,7 +162,7 @@ impl Server {
 
     /// Sends snapshots that have been written.
     #[inline]
-    pub(super) fn advance_snapshots(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn advance_snapshots(&mut self, turn: &mut EventLoopTurn<'_>) {
         for replica in &mut self.replicas {
             if let ReplicaState::Saving { until, snapshot } = replica.state
                 && until <= turn.now
@@ -171,7 +176,7 @@ impl Server {
     }
 
     /// Handles the arrival of the snapshot at a replica.
-    pub(super) fn receive_snapshot(&mut self, snapshot: SnapshotId, turn: &mut Turn<'_>) {
+    pub(super) fn receive_snapshot(&mut self, snapshot: SnapshotId, turn: &mut EventLoopTurn<'_>) {
         let ReplState::Transfer(replid, offset) = self.link.repl_state else {
             return;
         };
@@ -191,7 +196,7 @@ impl Server {
     /// Replaces the dataset with the snapshot and starts loading (`readSyncBulkPayload`, 8.0.1,
     /// replication.c). Only at this point does the node drop its cached primary and disconnect its
     /// replicas (`replicationAttachToNewPrimary`, 8.0.1, replication.c:1981).
-    pub(super) fn load_snapshot(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn load_snapshot(&mut self, turn: &mut EventLoopTurn<'_>) {
         let ReplState::Received {
             replid,
             offset,

@@ -12,13 +12,13 @@
 //! Like GETACK, the entry is acknowledged at once. As a side effect every healthy failover is
 //! shorter: it waits for one round trip rather than for the next once-a-second ACK.
 
-use super::{Server, Turn};
+use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PauseEffect;
 use crate::valkey::{Addr, AddressBook, FailoverState, FailoverTarget, ReplOp};
 
 /// A replica's treatment of clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Hold {
+pub(super) enum RedirectHold {
     /// It redirects them.
     Nothing,
     /// Its primary has announced a failover to it: it postpones them.
@@ -27,7 +27,7 @@ pub(super) enum Hold {
 
 impl Server {
     /// Announces the target of the failover to the replicas.
-    pub(super) fn announce_target(&mut self, target: Addr, turn: &Turn<'_>) {
+    pub(super) fn announce_target(&mut self, target: Addr, turn: &EventLoopTurn<'_>) {
         match turn.behaviour.failover_target {
             FailoverTarget::Redirects => {}
             FailoverTarget::Holds => {
@@ -47,12 +47,16 @@ impl Server {
 
     /// Handles the primary's announcement. Only the named target holds clients, and only if it has
     /// the remedy.
-    pub(super) fn handle_failover_announcement(&mut self, target: Addr, turn: &mut Turn<'_>) {
+    pub(super) fn handle_failover_announcement(
+        &mut self,
+        target: Addr,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if target == AddressBook::of(self.node) {
             match turn.behaviour.failover_target {
                 FailoverTarget::Redirects => {}
                 FailoverTarget::Holds => {
-                    self.hold = Hold::Redirects;
+                    self.hold = RedirectHold::Redirects;
                     self.send_ack(turn);
                 }
             }
@@ -63,10 +67,10 @@ impl Server {
 
     /// Releases the held clients. Their commands pass all gates again, under the node's current
     /// role.
-    pub(super) fn stop_holding(&mut self, turn: &mut Turn<'_>) {
-        match std::mem::replace(&mut self.hold, Hold::Nothing) {
-            Hold::Nothing => {}
-            Hold::Redirects => self.release(PauseEffect::Postponed, turn),
+    pub(super) fn stop_holding(&mut self, turn: &mut EventLoopTurn<'_>) {
+        match std::mem::replace(&mut self.hold, RedirectHold::Nothing) {
+            RedirectHold::Nothing => {}
+            RedirectHold::Redirects => self.release(PauseEffect::Postponed, turn),
         }
     }
 }

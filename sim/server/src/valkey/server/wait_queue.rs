@@ -6,22 +6,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::ConnSlot;
-use super::client::Blocked;
+use super::client::BlockingOperation;
 use rebound_engine::Time;
 
 /// A position in a wait queue. Later arrivals have higher tickets.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Ticket(u64);
+pub(super) struct WaitQueueTicket(u64);
 
-impl Ticket {
-    const FIRST: Ticket = Ticket(0);
-    const LAST: Ticket = Ticket(u64::MAX);
+impl WaitQueueTicket {
+    const FIRST: WaitQueueTicket = WaitQueueTicket(0);
+    const LAST: WaitQueueTicket = WaitQueueTicket(u64::MAX);
 }
 
 /// A FIFO queue of clients that supports removal by ticket.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct WaitQueue {
-    tickets: BTreeMap<Ticket, ConnSlot>,
+    tickets: BTreeMap<WaitQueueTicket, ConnSlot>,
     next: u64,
 }
 
@@ -38,14 +38,14 @@ impl WaitQueue {
         }
     }
 
-    pub(super) fn push(&mut self, slot: ConnSlot) -> Ticket {
-        let ticket = Ticket(self.next);
+    pub(super) fn push(&mut self, slot: ConnSlot) -> WaitQueueTicket {
+        let ticket = WaitQueueTicket(self.next);
         self.next += 1;
         self.tickets.insert(ticket, slot);
         ticket
     }
 
-    pub(super) fn remove(&mut self, ticket: Ticket) {
+    pub(super) fn remove(&mut self, ticket: WaitQueueTicket) {
         self.tickets.remove(&ticket);
     }
 
@@ -69,11 +69,11 @@ impl WaitQueue {
 pub(super) struct BlockedQueue {
     queue: WaitQueue,
     /// The commands that have a timeout, by deadline.
-    deadlines: BTreeSet<(Time, Ticket)>,
+    deadlines: BTreeSet<(Time, WaitQueueTicket)>,
     /// The clients that wait for a list or a stream, by key.
-    keys: BTreeSet<(u32, Ticket)>,
+    keys: BTreeSet<(u32, WaitQueueTicket)>,
     /// The clients in `WAIT`, by required number of replicas and offset.
-    acknowledgements: BTreeSet<(u8, u64, Ticket)>,
+    acknowledgements: BTreeSet<(u8, u64, WaitQueueTicket)>,
 }
 
 impl BlockedQueue {
@@ -84,7 +84,7 @@ impl BlockedQueue {
         self.acknowledgements.clear();
     }
 
-    pub(super) fn push(&mut self, slot: ConnSlot, blocked: Blocked) -> Ticket {
+    pub(super) fn push(&mut self, slot: ConnSlot, blocked: BlockingOperation) -> WaitQueueTicket {
         let ticket = self.queue.push(slot);
         let (condition, until) = wait_condition(blocked);
         if until != Time::NEVER {
@@ -100,7 +100,7 @@ impl BlockedQueue {
     }
 
     /// Removes a client. `blocked` must be the value with which it was added.
-    pub(super) fn remove(&mut self, ticket: Ticket, blocked: Blocked) {
+    pub(super) fn remove(&mut self, ticket: WaitQueueTicket, blocked: BlockingOperation) {
         self.queue.remove(ticket);
         let (condition, until) = wait_condition(blocked);
         self.deadlines.remove(&(until, ticket));
@@ -131,15 +131,15 @@ impl BlockedQueue {
     /// newest first. `acknowledged` counts the replicas at an offset, and must not increase with
     /// the offset.
     pub(super) fn due(&self, now: Time, acknowledged: impl Fn(u64) -> u32) -> Vec<ConnSlot> {
-        let over = self.deadlines.range(..=(now, Ticket::LAST));
-        let mut due: Vec<Ticket> = over.map(|(_, ticket)| *ticket).collect();
+        let over = self.deadlines.range(..=(now, WaitQueueTicket::LAST));
+        let mut due: Vec<WaitQueueTicket> = over.map(|(_, ticket)| *ticket).collect();
         let mut next = self.acknowledgements.first();
         while let Some(&(replicas, offset, ticket)) = next {
             let passed = if acknowledged(offset) >= u32::from(replicas) {
                 due.push(ticket);
                 (replicas, offset, ticket)
             } else {
-                (replicas, u64::MAX, Ticket::LAST)
+                (replicas, u64::MAX, WaitQueueTicket::LAST)
             };
             next = self
                 .acknowledgements
@@ -157,7 +157,9 @@ impl BlockedQueue {
 
     /// Returns the clients that wait for `key`, oldest first.
     pub(super) fn on_key(&self, key: u32) -> impl Iterator<Item = ConnSlot> {
-        let waiting = self.keys.range((key, Ticket::FIRST)..=(key, Ticket::LAST));
+        let waiting = self
+            .keys
+            .range((key, WaitQueueTicket::FIRST)..=(key, WaitQueueTicket::LAST));
         waiting.filter_map(|(_, ticket)| self.queue.tickets.get(ticket).copied())
     }
 
@@ -175,18 +177,19 @@ enum WaitCondition {
 }
 
 /// Returns the condition and the deadline of a blocking command.
-fn wait_condition(blocked: Blocked) -> (WaitCondition, Time) {
+fn wait_condition(blocked: BlockingOperation) -> (WaitCondition, Time) {
     match blocked {
-        Blocked::List { key, until, .. } | Blocked::Stream { key, until, .. } => {
-            (WaitCondition::Key(key), until)
-        }
-        Blocked::Wait {
+        BlockingOperation::List { key, until, .. }
+        | BlockingOperation::Stream { key, until, .. } => (WaitCondition::Key(key), until),
+        BlockingOperation::Wait {
             replicas,
             offset,
             until,
             ..
         } => (WaitCondition::Replicas(replicas, offset), until),
-        Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) => {
+        BlockingOperation::No
+        | BlockingOperation::Postponed(_)
+        | BlockingOperation::Released(_) => {
             unreachable!("only a blocking command is in the line of the blocked")
         }
     }
@@ -195,7 +198,7 @@ fn wait_condition(blocked: Blocked) -> (WaitCondition, Time) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::valkey::{Tag, WriteId};
+    use crate::valkey::{RequestTag, WriteId};
     use proptest::prelude::*;
 
     #[test]
@@ -213,14 +216,14 @@ mod tests {
 
     #[test]
     fn blocked_clients_are_found_by_key_and_by_deadline() {
-        let list = |key, until| Blocked::List {
-            tag: Tag::own(0),
+        let list = |key, until| BlockingOperation::List {
+            tag: RequestTag::own(0),
             key,
             write: WriteId::NONE,
             until,
         };
-        let wait = Blocked::Wait {
-            tag: Tag::own(0),
+        let wait = BlockingOperation::Wait {
+            tag: RequestTag::own(0),
             replicas: 1,
             offset: 5,
             until: Time(70),
@@ -260,8 +263,8 @@ mod tests {
                 if acknowledged(offset) >= u32::from(replicas) || until <= now {
                     due.insert(0, slot);
                 }
-                let (tag, until) = (Tag::own(0), Time(until));
-                queue.push(slot, Blocked::Wait { tag, replicas, offset, until });
+                let (tag, until) = (RequestTag::own(0), Time(until));
+                queue.push(slot, BlockingOperation::Wait { tag, replicas, offset, until });
             }
             prop_assert_eq!(queue.due(Time(now), acknowledged), due);
         }

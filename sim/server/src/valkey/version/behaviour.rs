@@ -5,15 +5,15 @@
 //! version plus the remedies ([`Remedy`]) applied to it. This module lists the named behaviours.
 
 use super::base::BaseVersion;
-use super::cluster_rules::{ClusterRules, CountedRefusals, LostElection};
-use super::defect::Defect;
+use super::cluster_rules::{ClusterRules, CountedVoteRefusals, LostElectionRule};
+use super::defect::InjectedDefect;
 use super::gate::{self, Gate};
 use super::redis_rules::RedisRules;
 use super::remedy::{Remedies, Remedy};
 
 /// The action of [`Gate::StandaloneRedirect`] while the node's own failover is in progress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum WhileInProgress {
+pub enum RedirectDuringFailover {
     /// Redirect the command anyway.
     Redirect,
     /// Let the command through to the later gates.
@@ -161,7 +161,7 @@ pub enum SnapshotReader {
 
 /// The action of a primary with an empty replication stream once a replica has loaded its snapshot.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum EmptyStream {
+pub enum EmptyReplStreamRule {
     /// No action: `replicationCron` sends the first `PING` up to 10 s later.
     Silent,
     /// Writes a `PING` at the replica's first acknowledgement, so that no offset is 0
@@ -171,7 +171,7 @@ pub enum EmptyStream {
 
 /// The clients' defence against redirect loops.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum ClientGuard {
+pub enum RedirectLoopGuard {
     /// Each client does what its library does.
     AsLibrary,
     /// Clients whose library has no defence back off before they return to a node
@@ -200,7 +200,7 @@ pub struct Behaviour {
     /// `CLIENT CAPA redirect` exists, and so does READONLY outside cluster mode (8.0).
     pub capa: bool,
     /// The handling of redirects while the node's own failover is in progress.
-    pub while_in_progress: WhileInProgress,
+    pub while_in_progress: RedirectDuringFailover,
     /// The effect of a redirect on a transaction.
     pub redirect_in_multi: RedirectInMulti,
     /// The effect of a role change on blocked clients.
@@ -217,7 +217,7 @@ pub struct Behaviour {
     pub redirect_epoch: RedirectEpoch,
     /// The clients' defence against redirect loops. Clients take it from the run's behaviour, not
     /// from a node's.
-    pub client_guard: ClientGuard,
+    pub client_guard: RedirectLoopGuard,
     /// The replication handshake includes `REPLCONF version` (8.0).
     pub replconf_version: bool,
     /// The wording of errors.
@@ -231,13 +231,13 @@ pub struct Behaviour {
     /// The reader of the snapshot in a full resync.
     pub snapshot_reader: SnapshotReader,
     /// The response to the first ACK of an empty replication stream.
-    pub empty_stream: EmptyStream,
+    pub empty_stream: EmptyReplStreamRule,
     /// The rules that Redis 7.0 changed.
     pub redis: RedisRules,
     /// The rules of cluster mode.
     pub cluster: ClusterRules,
     /// An injected bug ([`Behaviour::broken_by`]).
-    pub defect: Option<Defect>,
+    pub defect: Option<InjectedDefect>,
 }
 
 /// 8.0.0-rc1, which has the redirect loop of issue 821.
@@ -250,7 +250,7 @@ pub(super) const RC1: Behaviour = Behaviour {
     remedies: Remedies::NONE,
     gates: gate::ORDER_8_0,
     capa: true,
-    while_in_progress: WhileInProgress::Redirect,
+    while_in_progress: RedirectDuringFailover::Redirect,
     redirect_in_multi: RedirectInMulti::LeaveUntouched,
     blocked_clients: BlockedClients::UnblockAtDemotion,
     failover_target: FailoverTarget::Redirects,
@@ -258,14 +258,14 @@ pub(super) const RC1: Behaviour = Behaviour {
     promotion: Promotion::Once,
     promotion_check: PromotionCheck::Nothing,
     redirect_epoch: RedirectEpoch::Absent,
-    client_guard: ClientGuard::AsLibrary,
+    client_guard: RedirectLoopGuard::AsLibrary,
     replconf_version: true,
     wording: ErrorWording::V8,
     postponed_unblock: PostponedUnblock::Panics,
     dual_channel_reply: DualChannelReply::Refuses,
     dual_channel: true,
     snapshot_reader: SnapshotReader::EventLoop,
-    empty_stream: EmptyStream::Silent,
+    empty_stream: EmptyReplStreamRule::Silent,
     redis: RedisRules::V7_0,
     cluster: ClusterRules::V8_0_RC1,
     defect: None,
@@ -277,7 +277,7 @@ pub(super) const V8_0_1: Behaviour = Behaviour {
     summary: "while its failover is in progress, postpones what it would redirect (PR 871); a redirect makes a transaction abort (PR 895)",
     source: "8.0.1 server.c:3808 processCommand, redirect at 3942",
     base: BaseVersion::V8_0_1,
-    while_in_progress: WhileInProgress::Postpone,
+    while_in_progress: RedirectDuringFailover::Postpone,
     redirect_in_multi: RedirectInMulti::Spoil,
     cluster: ClusterRules::V8_0_1,
     ..RC1
@@ -350,7 +350,7 @@ pub(super) const V9_1: Behaviour = Behaviour {
     base: BaseVersion::V9_1,
     wording: ErrorWording::V9_1,
     dual_channel_reply: DualChannelReply::Accepts,
-    empty_stream: EmptyStream::Ping,
+    empty_stream: EmptyReplStreamRule::Ping,
     cluster: ClusterRules::V9_1,
     ..V9_0
 };
@@ -487,7 +487,7 @@ impl Behaviour {
         let cluster = with.cluster;
         match remedy {
             Remedy::StateCheck => Behaviour {
-                while_in_progress: WhileInProgress::FallThrough,
+                while_in_progress: RedirectDuringFailover::FallThrough,
                 ..with
             },
             Remedy::PauseFirst => Behaviour {
@@ -501,7 +501,7 @@ impl Behaviour {
                 ..with
             },
             Remedy::Merged => Behaviour {
-                while_in_progress: WhileInProgress::Postpone,
+                while_in_progress: RedirectDuringFailover::Postpone,
                 ..with
             },
             Remedy::UnblockAtCompletion => Behaviour {
@@ -533,15 +533,15 @@ impl Behaviour {
                 ..with
             },
             Remedy::BounceGuard => Behaviour {
-                client_guard: ClientGuard::Everywhere,
+                client_guard: RedirectLoopGuard::Everywhere,
                 ..with
             },
             Remedy::AnswersByVoter => with.with_cluster_rules(ClusterRules {
-                lost_election: LostElection::ByVoter,
+                lost_election: LostElectionRule::ByVoter,
                 ..cluster
             }),
             Remedy::CurableRefusals => with.with_cluster_rules(ClusterRules {
-                counted_refusals: CountedRefusals::Curable,
+                counted_refusals: CountedVoteRefusals::Curable,
                 ..cluster
             }),
             Remedy::NoLateVotes => with.with_cluster_rules(ClusterRules {

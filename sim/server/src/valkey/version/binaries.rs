@@ -76,9 +76,9 @@ pub fn binaries_missing(name: &str) -> String {
 
 /// Binaries that stored results identify by this name, and that cannot be started.
 #[derive(Debug)]
-struct Absent(String);
+struct UnavailableBinaries(String);
 
-impl Binaries for Absent {
+impl Binaries for UnavailableBinaries {
     fn builds(&self) -> Vec<ServerBuild> {
         Vec::new()
     }
@@ -122,7 +122,7 @@ impl Behaviour {
             return Ok(Behaviour::register(
                 name.to_owned(),
                 None,
-                Absent(name.to_owned()),
+                UnavailableBinaries(name.to_owned()),
             ));
         }
         behaviour_named(name)

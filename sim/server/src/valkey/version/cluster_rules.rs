@@ -20,7 +20,7 @@ pub enum ElectionDelay {
 /// The handling of a packet in which a primary announces, under an outdated epoch, that it has
 /// become a replica.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum StalePackets {
+pub enum StalePacketRule {
     /// If the sender's known epoch is greater, the node ignores the part about the new primary and
     /// accepts the rest (8.0.1).
     Believed,
@@ -67,7 +67,7 @@ pub enum GossipChoice {
 /// The test by which a replica abandons its election after refusals
 /// (`clusterProcessFailoverAuthNack`, 9.2).
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum LostElection {
+pub enum LostElectionRule {
     /// The voters, minus those that have failed, minus those that have refused, are not a majority.
     /// A voter that refuses and then fails is subtracted twice, and one that votes and then fails
     /// is subtracted once (issue 4626).
@@ -79,7 +79,7 @@ pub enum LostElection {
 
 /// The vote refusals that count against an election.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum CountedRefusals {
+pub enum CountedVoteRefusals {
     /// All of them (9.2).
     All,
     /// Only those whose reason no longer applies in the next epoch
@@ -115,9 +115,9 @@ pub struct ClusterRules {
     /// win (`FAILOVER_AUTH_NACK`, PR 3833 and PR 4654).
     pub refusal_is_told: bool,
     /// The test for abandoning an election.
-    pub lost_election: LostElection,
+    pub lost_election: LostElectionRule,
     /// The refusals that count against an election.
-    pub counted_refusals: CountedRefusals,
+    pub counted_refusals: CountedVoteRefusals,
     /// A vote that arrives between two elections counts for the second, although it was cast in the
     /// epoch of the first (every version).
     pub late_votes: bool,
@@ -155,7 +155,7 @@ pub struct ClusterRules {
     /// A demoted primary's announcement of its new primary also moves its slots there (PR 2301).
     pub slots_by_old_primary: bool,
     /// The handling of outdated demotion announcements.
-    pub stale_packets: StalePackets,
+    pub stale_packets: StalePacketRule,
     /// A replica redirects keyless commands of clients with the redirect capability (PR 3505).
     pub keyless_redirect: bool,
     /// A script's write is checked against slot ownership before the node's role (measured with
@@ -212,8 +212,8 @@ impl ClusterRules {
         votes_are_rationed: true,
         refusal_with_update: false,
         refusal_is_told: false,
-        lost_election: LostElection::ByNumbers,
-        counted_refusals: CountedRefusals::All,
+        lost_election: LostElectionRule::ByNumbers,
+        counted_refusals: CountedVoteRefusals::All,
         late_votes: true,
         restarted_votes: true,
         manual_resets_election: false,
@@ -229,7 +229,7 @@ impl ClusterRules {
         slots_outlive_role: true,
         keeps_old_place: false,
         slots_by_old_primary: false,
-        stale_packets: StalePackets::Believed,
+        stale_packets: StalePacketRule::Believed,
         keyless_redirect: false,
         script_slots_first: false,
         replicas_keep_epochs: false,
@@ -246,7 +246,7 @@ impl ClusterRules {
         reset_by_foreign_epoch: true,
         refusal_with_update: true,
         manual_resets_election: true,
-        stale_packets: StalePackets::DroppedByPrimary,
+        stale_packets: StalePacketRule::DroppedByPrimary,
         ..ClusterRules::V8_0_1
     };
 
@@ -294,7 +294,7 @@ impl ClusterRules {
         stale_fail_flag: true,
         restarted_votes: false,
         gossip_choice: GossipChoice::InARow,
-        stale_packets: StalePackets::DroppedByEither,
+        stale_packets: StalePacketRule::DroppedByEither,
         script_slots_first: true,
         ..ClusterRules::V9_0
     };

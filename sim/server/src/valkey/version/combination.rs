@@ -6,8 +6,8 @@ use std::sync::Mutex;
 
 use super::base::BaseVersion;
 use super::behaviour::{BEHAVIOURS, Behaviour};
-use super::defect::Defect;
-use super::remedy::{Remedies, Remedy, RemedyAxis};
+use super::defect::InjectedDefect;
+use super::remedy::{Remedies, Remedy, RemedyTargetRule};
 use crate::text::{hint, no_such, quoted};
 
 /// An error in the name of a behaviour.
@@ -37,16 +37,17 @@ pub enum CombinationError {
 }
 
 /// Returns the remedy that `base` already includes for `axis`.
-const fn built_in(base: BaseVersion, axis: RemedyAxis) -> Option<Remedy> {
+const fn built_in(base: BaseVersion, axis: RemedyTargetRule) -> Option<Remedy> {
     match (base, axis) {
         (
             BaseVersion::V6_2_7 | BaseVersion::V6_2 | BaseVersion::V7_2_7 | BaseVersion::V8_0_0Rc1,
             _,
         ) => None,
-        (_, RemedyAxis::WhileInProgress) => Some(Remedy::Merged),
-        (BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2, RemedyAxis::BlockedClients) => {
-            Some(Remedy::RedirectAtCompletion)
-        }
+        (_, RemedyTargetRule::WhileInProgress) => Some(Remedy::Merged),
+        (
+            BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2,
+            RemedyTargetRule::BlockedClients,
+        ) => Some(Remedy::RedirectAtCompletion),
         (
             BaseVersion::V8_0_1
             | BaseVersion::V8_0_9
@@ -141,9 +142,9 @@ impl Behaviour {
     /// # Errors
     /// Returns the invalid part of the name and the reason.
     pub fn find(name: &str) -> Result<&'static Behaviour, CombinationError> {
-        if let Some((valid, defect)) = name.split_once(Defect::BUT) {
+        if let Some((valid, defect)) = name.split_once(InjectedDefect::BUT) {
             let valid = Behaviour::find(valid)?;
-            let defect = Defect::named(defect)
+            let defect = InjectedDefect::named(defect)
                 .ok_or_else(|| CombinationError::UnknownDefect(defect.to_owned()))?;
             return Ok(valid.broken_by(defect).unwrap_or(valid));
         }
@@ -197,12 +198,12 @@ pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, String> {
 ///
 /// # Errors
 /// Returns a message with the nearest valid name.
-pub fn defect_named(name: &str) -> Result<Defect, String> {
-    Defect::named(name).ok_or_else(|| no_such_defect(name))
+pub fn defect_named(name: &str) -> Result<InjectedDefect, String> {
+    InjectedDefect::named(name).ok_or_else(|| no_such_defect(name))
 }
 
 fn no_such_defect(name: &str) -> String {
-    let names = Defect::ALL.map(Defect::name);
+    let names = InjectedDefect::ALL.map(InjectedDefect::name);
     no_such("defect", "defects", name, &names)
 }
 
@@ -358,43 +359,46 @@ mod tests {
                 let plain = base.behaviour();
                 let changed = [
                     (
-                        RemedyAxis::WhileInProgress,
+                        RemedyTargetRule::WhileInProgress,
                         with.while_in_progress != plain.while_in_progress,
                     ),
-                    (RemedyAxis::Order, with.gates != plain.gates),
+                    (RemedyTargetRule::Order, with.gates != plain.gates),
                     (
-                        RemedyAxis::BlockedClients,
+                        RemedyTargetRule::BlockedClients,
                         with.blocked_clients != plain.blocked_clients,
                     ),
                     (
-                        RemedyAxis::FailoverTarget,
+                        RemedyTargetRule::FailoverTarget,
                         with.failover_target != plain.failover_target,
                     ),
-                    (RemedyAxis::Demotion, with.demotion != plain.demotion),
-                    (RemedyAxis::Promotion, with.promotion != plain.promotion),
+                    (RemedyTargetRule::Demotion, with.demotion != plain.demotion),
                     (
-                        RemedyAxis::RedirectEpoch,
+                        RemedyTargetRule::Promotion,
+                        with.promotion != plain.promotion,
+                    ),
+                    (
+                        RemedyTargetRule::RedirectEpoch,
                         with.redirect_epoch != plain.redirect_epoch,
                     ),
                     (
-                        RemedyAxis::ClientGuard,
+                        RemedyTargetRule::ClientGuard,
                         with.client_guard != plain.client_guard,
                     ),
                     (
-                        RemedyAxis::LostElection,
+                        RemedyTargetRule::LostElection,
                         with.cluster.lost_election != plain.cluster.lost_election,
                     ),
                     (
-                        RemedyAxis::CountedRefusals,
+                        RemedyTargetRule::CountedRefusals,
                         with.cluster.counted_refusals != plain.cluster.counted_refusals,
                     ),
                     (
-                        RemedyAxis::LateVotes,
+                        RemedyTargetRule::LateVotes,
                         with.cluster.late_votes != plain.cluster.late_votes,
                     ),
-                    (RemedyAxis::SlotNews, with.cluster.slots_told_at_once),
+                    (RemedyTargetRule::SlotNews, with.cluster.slots_told_at_once),
                     (
-                        RemedyAxis::FailoverInMigration,
+                        RemedyTargetRule::FailoverInMigration,
                         with.cluster.failover_after_slots,
                     ),
                 ];

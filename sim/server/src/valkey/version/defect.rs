@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use strum::{EnumCount, EnumMessage, IntoStaticStr, VariantArray};
 
 use crate::valkey::{
-    Behaviour, BlockedClients, Demotion, Gate, Promotion, RedirectInMulti, WhileInProgress,
+    Behaviour, BlockedClients, Demotion, Gate, Promotion, RedirectDuringFailover, RedirectInMulti,
 };
 
 /// An injected bug. Each variant's one-line doc comment is shown to users, and its `message` names
@@ -29,7 +29,7 @@ use crate::valkey::{
 )]
 #[repr(u8)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Defect {
+pub enum InjectedDefect {
     // Refusing, redirecting and postponing commands.
     /// The pause is checked before the redirect.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
@@ -227,16 +227,17 @@ pub enum Defect {
     DownClusterServes,
 }
 
-impl Defect {
+impl InjectedDefect {
     /// Every defect, grouped by topic.
-    pub const ALL: [Defect; Defect::COUNT] = *Defect::VARIANTS.first_chunk().unwrap();
+    pub const ALL: [InjectedDefect; InjectedDefect::COUNT] =
+        *InjectedDefect::VARIANTS.first_chunk().unwrap();
 
     /// The separator between a behaviour's name and its defect's name.
     pub const BUT: &str = " but ";
 
     /// Looks up a defect by name.
-    pub fn named(name: &str) -> Option<Defect> {
-        let mut all = Defect::ALL.into_iter();
+    pub fn named(name: &str) -> Option<InjectedDefect> {
+        let mut all = InjectedDefect::ALL.into_iter();
         all.find(|defect| defect.name() == name)
     }
 
@@ -257,72 +258,80 @@ impl Defect {
 
     fn apply(self, to: &mut Behaviour) {
         match self {
-            Defect::PauseBeforeRedirect => {
+            InjectedDefect::PauseBeforeRedirect => {
                 move_gate(to, Gate::ClientPause, Gate::StandaloneRedirect)
             }
-            Defect::ReadOnlyBeforeRedirect => {
+            InjectedDefect::ReadOnlyBeforeRedirect => {
                 move_gate(to, Gate::ReadOnlyReplica, Gate::StandaloneRedirect);
             }
-            Defect::RedirectMissing => remove_gate(to, Gate::StandaloneRedirect),
-            Defect::ReplicaWrites => remove_gate(to, Gate::ReadOnlyReplica),
-            Defect::PauseIgnored => remove_gate(to, Gate::ClientPause),
-            Defect::LoadingIgnored => remove_gate(to, Gate::Loading),
-            Defect::StaleDataServed => remove_gate(to, Gate::StaleData),
-            Defect::MinReplicasIgnored => remove_gate(to, Gate::MinReplicas),
-            Defect::HandOverRedirects => to.while_in_progress = WhileInProgress::Redirect,
-            Defect::HandOverServes => to.while_in_progress = WhileInProgress::FallThrough,
-            Defect::RedirectSparesTransaction => {
+            InjectedDefect::RedirectMissing => remove_gate(to, Gate::StandaloneRedirect),
+            InjectedDefect::ReplicaWrites => remove_gate(to, Gate::ReadOnlyReplica),
+            InjectedDefect::PauseIgnored => remove_gate(to, Gate::ClientPause),
+            InjectedDefect::LoadingIgnored => remove_gate(to, Gate::Loading),
+            InjectedDefect::StaleDataServed => remove_gate(to, Gate::StaleData),
+            InjectedDefect::MinReplicasIgnored => remove_gate(to, Gate::MinReplicas),
+            InjectedDefect::HandOverRedirects => {
+                to.while_in_progress = RedirectDuringFailover::Redirect
+            }
+            InjectedDefect::HandOverServes => {
+                to.while_in_progress = RedirectDuringFailover::FallThrough
+            }
+            InjectedDefect::RedirectSparesTransaction => {
                 to.redirect_in_multi = RedirectInMulti::LeaveUntouched;
             }
-            Defect::ThrownOutLate => to.blocked_clients = BlockedClients::UnblockAtCompletion,
-            Defect::ThrownOutEarly => to.blocked_clients = BlockedClients::UnblockAtDemotion,
-            Defect::OnePauseForAll => to.redis.pauses_are_apart = false,
-            Defect::DemotedLate => to.demotion = Demotion::WhenConnected,
-            Defect::AskedAgain => to.promotion = Promotion::Idempotent,
-            Defect::VersionUnsaid => to.replconf_version = false,
-            Defect::HistoryDropped => to.redis.history_is_kept = false,
-            Defect::HistoryNotLoaded => to.redis.history_is_loaded = false,
-            Defect::ShutdownHurries => to.redis.shutdown_waits = false,
-            Defect::TakenEpochIgnored => to.cluster.reset_by_foreign_epoch = false,
-            Defect::SlotsFallWithRole => to.cluster.slots_outlive_role = false,
-            Defect::RedirectsToItself
-            | Defect::ReadersRedirected
-            | Defect::IncompleteTransactionRuns
-            | Defect::BlockedForgotten
-            | Defect::WaitReturnsAtOnce
-            | Defect::PauseLiftedEarly
-            | Defect::PauseNeverLifted
-            | Defect::PostponedForgotten
-            | Defect::OffsetUnchecked
-            | Defect::TargetIgnored
-            | Defect::ForceIgnored
-            | Defect::TimeoutInProgress
-            | Defect::AbortIgnored
-            | Defect::DemotedForGood
-            | Defect::NothingRetried
-            | Defect::PromotedBeforeAsked
-            | Defect::NeverPromoted
-            | Defect::PromotionUnanswered
-            | Defect::ReplidKept
-            | Defect::SecondReplidForgotten
-            | Defect::DivergenceAccepted
-            | Defect::PlaceForgotten
-            | Defect::WritesNotReplicated
-            | Defect::WritesReplicatedTwice
-            | Defect::PausedStreamLost
-            | Defect::AcknowledgedAtOnce
-            | Defect::RoleNotSaved
-            | Defect::SecondVote
-            | Defect::OldEpochVoted
-            | Defect::OneVoteWins
-            | Defect::RankIgnored
-            | Defect::FailedByOne
-            | Defect::OlderClaimWins
-            | Defect::EpochShared
-            | Defect::ManualOffsetUnchecked
-            | Defect::MovedToFirstOwner
-            | Defect::AskUnsaid
-            | Defect::DownClusterServes => to.defect = Some(self),
+            InjectedDefect::ThrownOutLate => {
+                to.blocked_clients = BlockedClients::UnblockAtCompletion
+            }
+            InjectedDefect::ThrownOutEarly => {
+                to.blocked_clients = BlockedClients::UnblockAtDemotion
+            }
+            InjectedDefect::OnePauseForAll => to.redis.pauses_are_apart = false,
+            InjectedDefect::DemotedLate => to.demotion = Demotion::WhenConnected,
+            InjectedDefect::AskedAgain => to.promotion = Promotion::Idempotent,
+            InjectedDefect::VersionUnsaid => to.replconf_version = false,
+            InjectedDefect::HistoryDropped => to.redis.history_is_kept = false,
+            InjectedDefect::HistoryNotLoaded => to.redis.history_is_loaded = false,
+            InjectedDefect::ShutdownHurries => to.redis.shutdown_waits = false,
+            InjectedDefect::TakenEpochIgnored => to.cluster.reset_by_foreign_epoch = false,
+            InjectedDefect::SlotsFallWithRole => to.cluster.slots_outlive_role = false,
+            InjectedDefect::RedirectsToItself
+            | InjectedDefect::ReadersRedirected
+            | InjectedDefect::IncompleteTransactionRuns
+            | InjectedDefect::BlockedForgotten
+            | InjectedDefect::WaitReturnsAtOnce
+            | InjectedDefect::PauseLiftedEarly
+            | InjectedDefect::PauseNeverLifted
+            | InjectedDefect::PostponedForgotten
+            | InjectedDefect::OffsetUnchecked
+            | InjectedDefect::TargetIgnored
+            | InjectedDefect::ForceIgnored
+            | InjectedDefect::TimeoutInProgress
+            | InjectedDefect::AbortIgnored
+            | InjectedDefect::DemotedForGood
+            | InjectedDefect::NothingRetried
+            | InjectedDefect::PromotedBeforeAsked
+            | InjectedDefect::NeverPromoted
+            | InjectedDefect::PromotionUnanswered
+            | InjectedDefect::ReplidKept
+            | InjectedDefect::SecondReplidForgotten
+            | InjectedDefect::DivergenceAccepted
+            | InjectedDefect::PlaceForgotten
+            | InjectedDefect::WritesNotReplicated
+            | InjectedDefect::WritesReplicatedTwice
+            | InjectedDefect::PausedStreamLost
+            | InjectedDefect::AcknowledgedAtOnce
+            | InjectedDefect::RoleNotSaved
+            | InjectedDefect::SecondVote
+            | InjectedDefect::OldEpochVoted
+            | InjectedDefect::OneVoteWins
+            | InjectedDefect::RankIgnored
+            | InjectedDefect::FailedByOne
+            | InjectedDefect::OlderClaimWins
+            | InjectedDefect::EpochShared
+            | InjectedDefect::ManualOffsetUnchecked
+            | InjectedDefect::MovedToFirstOwner
+            | InjectedDefect::AskUnsaid
+            | InjectedDefect::DownClusterServes => to.defect = Some(self),
         }
     }
 }
@@ -348,8 +357,8 @@ static BROKEN: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 impl Behaviour {
     /// Returns this behaviour with `defect`, under a name such as `8.0.1 but pause-lifted-early`.
     /// Returns `None` if the defect changes nothing. Equal arguments return the same reference.
-    pub fn broken_by(&self, defect: Defect) -> Option<&'static Behaviour> {
-        let name = [self.name, Defect::BUT, defect.name()].concat();
+    pub fn broken_by(&self, defect: InjectedDefect) -> Option<&'static Behaviour> {
+        let name = [self.name, InjectedDefect::BUT, defect.name()].concat();
         // The list is only pushed to, so a panic cannot have left it inconsistent.
         let mut known = BROKEN.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(found) = known.iter().copied().find(|known| known.name == name) {
@@ -375,14 +384,14 @@ mod tests {
 
     #[test]
     fn each_defect_has_a_description_and_a_source() {
-        for defect in Defect::ALL {
+        for defect in InjectedDefect::ALL {
             let (what, source) = (defect.description(), defect.source());
             assert!(
                 what.ends_with('.') && !what.contains('\n'),
                 "{defect:?}: {what}"
             );
             assert!(source.contains(".c"), "{defect:?}: {source}");
-            assert_eq!(Defect::named(defect.name()), Some(defect));
+            assert_eq!(InjectedDefect::named(defect.name()), Some(defect));
         }
     }
 
@@ -394,21 +403,21 @@ mod tests {
     fn a_broken_behaviour_is_named_and_interned() {
         let sound = behaviour("8.0.1");
         let broken = |defect| sound.broken_by(defect).expect("8.0.1 is not like that");
-        let one = broken(Defect::PauseLiftedEarly);
+        let one = broken(InjectedDefect::PauseLiftedEarly);
         assert_eq!(one.name, "8.0.1 but pause-lifted-early");
-        assert!(std::ptr::eq(one, broken(Defect::PauseLiftedEarly)));
-        assert_ne!(one, broken(Defect::PauseIgnored));
+        assert!(std::ptr::eq(one, broken(InjectedDefect::PauseLiftedEarly)));
+        assert_ne!(one, broken(InjectedDefect::PauseIgnored));
         assert_eq!(Behaviour::named(one.name), Some(one));
     }
 
     #[test]
     fn a_defect_that_changes_nothing_is_rejected() {
         for (version, defect) in [
-            ("8.0.1", Defect::ThrownOutEarly),
-            ("8.0.0-rc1", Defect::HandOverRedirects),
-            ("pause-first", Defect::PauseBeforeRedirect),
-            ("7.2.7", Defect::RedirectMissing),
-            ("7.2.7", Defect::PauseBeforeRedirect),
+            ("8.0.1", InjectedDefect::ThrownOutEarly),
+            ("8.0.0-rc1", InjectedDefect::HandOverRedirects),
+            ("pause-first", InjectedDefect::PauseBeforeRedirect),
+            ("7.2.7", InjectedDefect::RedirectMissing),
+            ("7.2.7", InjectedDefect::PauseBeforeRedirect),
         ] {
             assert_eq!(
                 behaviour(version).broken_by(defect),

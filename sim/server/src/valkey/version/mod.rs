@@ -1,6 +1,6 @@
 //! The rules that differ between server versions, as data.
 //!
-//! A [`Behaviour`] is a [`BaseVersion`] plus remedies, and optionally one injected [`Defect`]. The server
+//! A [`Behaviour`] is a [`BaseVersion`] plus remedies, and optionally one injected [`InjectedDefect`]. The server
 //! reads these rules, and nothing in this module depends on the server.
 
 mod base;
@@ -16,18 +16,18 @@ mod rule;
 
 pub use base::BaseVersion;
 pub use behaviour::{
-    BEHAVIOURS, Behaviour, BlockedClients, ClientGuard, Demotion, DualChannelReply, EmptyStream,
-    ErrorWording, FailoverTarget, PostponedUnblock, Promotion, PromotionCheck, RedirectEpoch,
-    RedirectInMulti, SnapshotReader, WhileInProgress,
+    BEHAVIOURS, Behaviour, BlockedClients, Demotion, DualChannelReply, EmptyReplStreamRule,
+    ErrorWording, FailoverTarget, PostponedUnblock, Promotion, PromotionCheck,
+    RedirectDuringFailover, RedirectEpoch, RedirectInMulti, RedirectLoopGuard, SnapshotReader,
 };
 pub use binaries::{Binaries, ServerBuild, binaries_missing};
 pub use cluster_rules::{
-    BroadcastPolicy, ClusterRules, CountedRefusals, ElectionDelay, FailureReports, GossipChoice,
-    LostElection, StalePackets,
+    BroadcastPolicy, ClusterRules, CountedVoteRefusals, ElectionDelay, FailureReports,
+    GossipChoice, LostElectionRule, StalePacketRule,
 };
 pub use combination::{CombinationError, behaviour_named, defect_named};
-pub use defect::Defect;
+pub use defect::InjectedDefect;
 pub use gate::Gate;
 pub use redis_rules::RedisRules;
-pub use remedy::{Remedies, Remedy, RemedyAxis};
+pub use remedy::{Remedies, Remedy, RemedyTargetRule};
 pub use rule::BehaviourRule;

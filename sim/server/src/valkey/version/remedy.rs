@@ -100,7 +100,7 @@ pub enum Remedy {
 
 /// The rule that a remedy changes. A behaviour has at most one remedy on each axis.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RemedyAxis {
+pub enum RemedyTargetRule {
     /// The handling of redirects while the node's failover is in progress.
     WhileInProgress,
     /// The order of the gates.
@@ -133,25 +133,29 @@ pub enum RemedyAxis {
     JoiningReplica,
 }
 
-impl RemedyAxis {
+impl RemedyTargetRule {
     /// Returns a noun phrase that completes "both change …".
     pub const fn description(self) -> &'static str {
         match self {
-            RemedyAxis::WhileInProgress => "what the redirect does while a failover is in progress",
-            RemedyAxis::Order => "the order of the gates",
-            RemedyAxis::BlockedClients => "what happens to clients in a blocking command",
-            RemedyAxis::FailoverTarget => "what the target of a failover does with clients",
-            RemedyAxis::Demotion => "when the old primary demotes itself",
-            RemedyAxis::Promotion => "how a repeated promotion is answered",
-            RemedyAxis::PromotionCheck => "what a promotion depends on",
-            RemedyAxis::RedirectEpoch => "what a redirect contains",
-            RemedyAxis::ClientGuard => "what clients do about redirects that lead back",
-            RemedyAxis::LostElection => "when refusals end an election",
-            RemedyAxis::CountedRefusals => "which refusals count",
-            RemedyAxis::LateVotes => "whether late votes count",
-            RemedyAxis::SlotNews => "when a slot migration is announced",
-            RemedyAxis::FailoverInMigration => "manual failovers at the end of a slot migration",
-            RemedyAxis::JoiningReplica => "a replica that has joined another shard",
+            RemedyTargetRule::WhileInProgress => {
+                "what the redirect does while a failover is in progress"
+            }
+            RemedyTargetRule::Order => "the order of the gates",
+            RemedyTargetRule::BlockedClients => "what happens to clients in a blocking command",
+            RemedyTargetRule::FailoverTarget => "what the target of a failover does with clients",
+            RemedyTargetRule::Demotion => "when the old primary demotes itself",
+            RemedyTargetRule::Promotion => "how a repeated promotion is answered",
+            RemedyTargetRule::PromotionCheck => "what a promotion depends on",
+            RemedyTargetRule::RedirectEpoch => "what a redirect contains",
+            RemedyTargetRule::ClientGuard => "what clients do about redirects that lead back",
+            RemedyTargetRule::LostElection => "when refusals end an election",
+            RemedyTargetRule::CountedRefusals => "which refusals count",
+            RemedyTargetRule::LateVotes => "whether late votes count",
+            RemedyTargetRule::SlotNews => "when a slot migration is announced",
+            RemedyTargetRule::FailoverInMigration => {
+                "manual failovers at the end of a slot migration"
+            }
+            RemedyTargetRule::JoiningReplica => "a replica that has joined another shard",
         }
     }
 }
@@ -166,25 +170,25 @@ impl Remedy {
     }
 
     /// Returns the rule that the remedy changes.
-    pub const fn axis(self) -> RemedyAxis {
+    pub const fn axis(self) -> RemedyTargetRule {
         match self {
-            Remedy::StateCheck | Remedy::Merged => RemedyAxis::WhileInProgress,
-            Remedy::PauseFirst => RemedyAxis::Order,
+            Remedy::StateCheck | Remedy::Merged => RemedyTargetRule::WhileInProgress,
+            Remedy::PauseFirst => RemedyTargetRule::Order,
             Remedy::UnblockAtCompletion | Remedy::RedirectAtCompletion => {
-                RemedyAxis::BlockedClients
+                RemedyTargetRule::BlockedClients
             }
-            Remedy::TargetHolds => RemedyAxis::FailoverTarget,
-            Remedy::DemoteWhenConnected => RemedyAxis::Demotion,
-            Remedy::IdempotentPromotion => RemedyAxis::Promotion,
-            Remedy::CheckedPromotion => RemedyAxis::PromotionCheck,
-            Remedy::EpochRedirect => RemedyAxis::RedirectEpoch,
-            Remedy::BounceGuard => RemedyAxis::ClientGuard,
-            Remedy::AnswersByVoter => RemedyAxis::LostElection,
-            Remedy::CurableRefusals => RemedyAxis::CountedRefusals,
-            Remedy::NoLateVotes => RemedyAxis::LateVotes,
-            Remedy::SlotsToldAtOnce => RemedyAxis::SlotNews,
-            Remedy::FailoverAfterSlots => RemedyAxis::FailoverInMigration,
-            Remedy::StandsWhenSynced => RemedyAxis::JoiningReplica,
+            Remedy::TargetHolds => RemedyTargetRule::FailoverTarget,
+            Remedy::DemoteWhenConnected => RemedyTargetRule::Demotion,
+            Remedy::IdempotentPromotion => RemedyTargetRule::Promotion,
+            Remedy::CheckedPromotion => RemedyTargetRule::PromotionCheck,
+            Remedy::EpochRedirect => RemedyTargetRule::RedirectEpoch,
+            Remedy::BounceGuard => RemedyTargetRule::ClientGuard,
+            Remedy::AnswersByVoter => RemedyTargetRule::LostElection,
+            Remedy::CurableRefusals => RemedyTargetRule::CountedRefusals,
+            Remedy::NoLateVotes => RemedyTargetRule::LateVotes,
+            Remedy::SlotsToldAtOnce => RemedyTargetRule::SlotNews,
+            Remedy::FailoverAfterSlots => RemedyTargetRule::FailoverInMigration,
+            Remedy::StandsWhenSynced => RemedyTargetRule::JoiningReplica,
         }
     }
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::ClusterFailover;
 
-use super::run::{ManualFailoverRun, RoutedCommand};
-use crate::agreement::{Observation, difference, not_compared, observation};
+use super::run::{CommandWithReplies, ManualFailoverRun};
+use crate::agreement::{ComparedAspect, difference, not_compared, observation};
 use crate::observe::statistics::{Millis, range};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
@@ -69,7 +69,7 @@ pub fn facts(run: &ManualFailoverRun) -> Vec<(String, String)> {
 
 /// Returns the route of each write that the old primary held.
 fn held_routes(run: &ManualFailoverRun) -> Vec<(String, String)> {
-    let way = |op: &RoutedCommand| ("routes of held writes".to_owned(), op.path());
+    let way = |op: &CommandWithReplies| ("routes of held writes".to_owned(), op.path());
     run.held().map(way).collect()
 }
 
@@ -111,7 +111,7 @@ pub fn compare_manual_failovers(
     recorded: &[ManualFailoverRun],
     model: &[ManualFailoverRun],
     coverage: SampleCoverage,
-) -> Vec<Observation> {
+) -> Vec<ComparedAspect> {
     let runs = ComparedRuns {
         recorded,
         model,
@@ -119,9 +119,15 @@ pub fn compare_manual_failovers(
     };
     // Few requests reach a given node during a given phase, so a sample may lack some answers.
     let (routes, answers) = match coverage {
-        SampleCoverage::OneRun => (SetMatch::Within, SetMatch::WithinWhereAsked),
-        SampleCoverage::UpperBounds => (SetMatch::Equal, SetMatch::WithinWhereAsked),
-        SampleCoverage::All => (SetMatch::Equal, SetMatch::Equal),
+        SampleCoverage::OneRun => (
+            ValueSetMatchRule::Within,
+            ValueSetMatchRule::WithinWhereAsked,
+        ),
+        SampleCoverage::UpperBounds => (
+            ValueSetMatchRule::Equal,
+            ValueSetMatchRule::WithinWhereAsked,
+        ),
+        SampleCoverage::All => (ValueSetMatchRule::Equal, ValueSetMatchRule::Equal),
     };
     let values = |sets: &FactSets| sets.values().map(BTreeSet::len).sum();
     let replies = ManualFailoverRun::answers;
@@ -129,7 +135,7 @@ pub fn compare_manual_failovers(
         runs.compare_sets(
             "facts of the failover",
             facts,
-            SetMatch::Equal,
+            ValueSetMatchRule::Equal,
             FactSets::len,
         ),
         runs.compare_sets("ways of writes that A held", held_routes, routes, values),
@@ -149,7 +155,7 @@ pub fn compare_manual_failovers(
 
 /// The rule by which a recorded set of values matches the model's.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum SetMatch {
+enum ValueSetMatchRule {
     /// The recorded values are a subset of the model's.
     Within,
     /// Like `Within`, but an empty set in the model also matches. The model does not wait for a
@@ -194,7 +200,12 @@ struct ComparedRuns<'a> {
 
 impl ComparedRuns<'_> {
     /// Returns an observation whose differences, as (recorded, model), have the failover's time.
-    fn row(&self, what: &str, compared: usize, differences: Vec<(String, String)>) -> Observation {
+    fn row(
+        &self,
+        what: &str,
+        compared: usize,
+        differences: Vec<(String, String)>,
+    ) -> ComparedAspect {
         if compared == 0 && differences.is_empty() {
             return not_compared(what, "the recording has no data for it");
         }
@@ -208,9 +219,9 @@ impl ComparedRuns<'_> {
         &self,
         what: &str,
         of: fn(&ManualFailoverRun) -> Vec<(String, String)>,
-        matching: SetMatch,
+        matching: ValueSetMatchRule,
         count: fn(&FactSets) -> usize,
-    ) -> Observation {
+    ) -> ComparedAspect {
         let (recorded, model) = (fact_sets(self.recorded, of), fact_sets(self.model, of));
         let describe = |set: &BTreeSet<String>| {
             if set.is_empty() {
@@ -223,16 +234,18 @@ impl ComparedRuns<'_> {
         let differences = recorded.iter().filter_map(|(key, real)| {
             let modelled = model.get(key).unwrap_or(&nothing);
             let same = match matching {
-                SetMatch::Within => real.is_subset(modelled),
-                SetMatch::WithinWhereAsked => modelled.is_empty() || real.is_subset(modelled),
-                SetMatch::Equal => real == modelled,
+                ValueSetMatchRule::Within => real.is_subset(modelled),
+                ValueSetMatchRule::WithinWhereAsked => {
+                    modelled.is_empty() || real.is_subset(modelled)
+                }
+                ValueSetMatchRule::Equal => real == modelled,
             };
             (!same).then(|| (format!("{key}: {}", describe(real)), describe(modelled)))
         });
         self.row(what, count(&recorded), differences.collect())
     }
 
-    fn compare_chains(&self) -> Observation {
+    fn compare_chains(&self) -> ComparedAspect {
         let most = |runs: &[ManualFailoverRun]| runs.iter().map(longest_chain).max().unwrap_or(0);
         let (real, modelled) = (most(self.recorded), most(self.model));
         // Few commands can meet the longest chain, so a single run may miss it.
@@ -248,7 +261,7 @@ impl ComparedRuns<'_> {
         self.row("redirects in a row", self.recorded.len(), differences)
     }
 
-    fn compare_order(&self) -> Observation {
+    fn compare_order(&self) -> ComparedAspect {
         let mut compared = 0;
         let mut differences = Vec::new();
         for (first, then) in stable_orders(self.recorded, self.coverage) {
@@ -274,7 +287,7 @@ impl ComparedRuns<'_> {
         of: impl Fn(&ManualFailoverRun) -> Option<Millis>,
         slack: Millis,
         packets: u8,
-    ) -> Observation {
+    ) -> ComparedAspect {
         let [real, modelled] =
             [self.recorded, self.model].map(|runs| range(runs.iter().filter_map(&of)));
         let describe = |spread: Option<(Millis, Millis)>| match spread {

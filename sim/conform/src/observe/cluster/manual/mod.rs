@@ -10,9 +10,9 @@ use std::ops::Range;
 
 use rebound_sim::valkey::Behaviour;
 
-use crate::agreement::Observation;
+use crate::agreement::ComparedAspect;
 use crate::observe::statistics::Millis;
-use crate::recording::RecordedLine;
+use crate::recording::RecordingFileLine;
 use crate::recording::error::RecordingError;
 use compare::{SampleCoverage, compare_manual_failovers};
 use model::model_runs;
@@ -52,9 +52,9 @@ pub fn bus_paths(run: &ManualFailoverRun) -> String {
 /// # Errors
 /// Fails if the recording has another script, or its logs do not mention the failover.
 pub fn compare_manual_recording(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
-) -> Result<Vec<Observation>, RecordingError> {
+) -> Result<Vec<ComparedAspect>, RecordingError> {
     let run = read_manual_failover(recording)?;
     let model = model_runs(behaviour, run.how, &bus_paths(&run), SEEDS);
     let wrong = |error| RecordingError::whole(format!("{error}"), "a bus that can be modelled");

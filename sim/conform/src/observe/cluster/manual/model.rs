@@ -10,9 +10,11 @@ use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, ClusterEvent, ClusterFailover, CommandKind, HashSlot, NodeId,
     RedirectKind, Reply, Role, ServerEvent,
 };
-use rebound_sim::{Runner, scenario};
+use rebound_sim::{ScenarioRunner, scenario};
 
-use super::run::{ManualFailoverMark, ManualFailoverRun, RoutedCommand, RoutedReply};
+use super::run::{
+    CommandWithReplies, ManualFailoverMilestone, ManualFailoverRun, RedirectChainReply,
+};
 use crate::observe::live_plan::use_loopback_tcp;
 
 /// The time of `CLUSTER FAILOVER`, in milliseconds.
@@ -64,7 +66,7 @@ pub fn model_runs(
 ) -> Result<Vec<ManualFailoverRun>, scenario::ScenarioError> {
     let mut plan = scenario::parse(&script(how, paths), "the recorded cluster")?;
     use_loopback_tcp(&mut plan, !paths.is_empty());
-    let mut runner = Runner::new(Arc::new(plan), behaviour);
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
     let run = |seed| {
         let mut trace: Vec<Record> = Vec::new();
         runner.run(seed, &mut trace);
@@ -156,7 +158,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
                 };
             }
             Event::Client(client, ClientEvent::Issued { command, kind, .. }) => {
-                let op = RoutedCommand {
+                let op = CommandWithReplies {
                     command: if kind == CommandKind::Set {
                         "SET"
                     } else {
@@ -179,7 +181,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
             ) => {
                 run.redirect = redirect_text(via);
                 if let Some(op) = open.get_mut(&(client, command)) {
-                    op.steps.push(RoutedReply {
+                    op.steps.push(RedirectChainReply {
                         node: letter(from),
                         answer: format!("moved {}", node_at(to)),
                         at,
@@ -204,7 +206,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
                         (other, _) => other.code().unwrap_or("served").to_owned(),
                     };
                     let node = node_at(from);
-                    op.steps.push(RoutedReply { node, answer, at });
+                    op.steps.push(RedirectChainReply { node, answer, at });
                     run.ops.push(op);
                 }
             }
@@ -216,7 +218,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
 
 fn add_mark(run: &mut ManualFailoverRun, at: f64, node: char, what: &str, number: Option<u64>) {
     let what = format!("{node} {what}");
-    run.marks.push(ManualFailoverMark { at, what, number });
+    run.marks.push(ManualFailoverMilestone { at, what, number });
 }
 
 /// Adds the marks that a real log would yield for the promotion of `b` or the demotion of `a`.

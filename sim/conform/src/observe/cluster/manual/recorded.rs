@@ -4,10 +4,12 @@ use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{ClusterFailover, HashSlot};
 use serde_json::Value;
 
-use super::run::{ManualFailoverMark, ManualFailoverRun, RoutedCommand, RoutedReply};
+use super::run::{
+    CommandWithReplies, ManualFailoverMilestone, ManualFailoverRun, RedirectChainReply,
+};
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
-use crate::recording::{LineEvent, RecordedLine, end_time, run_name};
+use crate::recording::{RecordedEvent, RecordingFileLine, end_time, run_name};
 
 /// Log lines as (prefix, text before the number, mark). The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.1.
@@ -51,14 +53,14 @@ fn required_marks(how: ClusterFailover) -> &'static [&'static str] {
 }
 
 /// Returns whether the operator sends `CLUSTER FAILOVER` in the recording.
-pub(crate) fn is_cluster(recording: &[RecordedLine]) -> bool {
+pub(crate) fn is_cluster(recording: &[RecordingFileLine]) -> bool {
     failover(recording).is_some()
 }
 
 /// Returns the time, target and mode of the operator's `CLUSTER FAILOVER`.
-fn failover(recording: &[RecordedLine]) -> Option<(Millis, &str, ClusterFailover)> {
+fn failover(recording: &[RecordingFileLine]) -> Option<(Millis, &str, ClusterFailover)> {
     recording.iter().find_map(|line| {
-        let LineEvent::Tx { node, cmd } = &line.event else {
+        let RecordedEvent::Tx { node, cmd } = &line.event else {
             return None;
         };
         let how = match cmd.strip_prefix("CLUSTER FAILOVER")?.trim_start() {
@@ -77,7 +79,7 @@ fn failover(recording: &[RecordedLine]) -> Option<(Millis, &str, ClusterFailover
 /// Fails unless the recording has primaries A, C and D and a replica B of A that receives `CLUSTER
 /// FAILOVER`, and its logs mention the failover.
 pub fn read_manual_failover(
-    recording: &[RecordedLine],
+    recording: &[RecordingFileLine],
 ) -> Result<ManualFailoverRun, RecordingError> {
     let Some((start, target, how)) = failover(recording) else {
         let expected = "the operator's CLUSTER FAILOVER";
@@ -96,12 +98,12 @@ pub fn read_manual_failover(
     let end = end_time(recording).unwrap_or(Millis::INFINITY);
     for (index, line) in recording.iter().enumerate() {
         let at = line.t - start;
-        if let LineEvent::Log { line: text } = &line.event
+        if let RecordedEvent::Log { line: text } = &line.event
             && at > -CLOCK_SKEW
         {
             run.marks.extend(mark(at, &line.who, text));
         }
-        if let LineEvent::Rx { node, reply } = &line.event
+        if let RecordedEvent::Rx { node, reply } = &line.event
             && line.who == "admin"
             && node == target
             && at >= 0.0
@@ -131,17 +133,17 @@ const CLOCK_SKEW: Millis = 10.0;
 const STOPPING: Millis = 100.0;
 
 /// Returns whether a command has no reply only because its client was stopped.
-fn is_cut_short(line: &RecordedLine, end: Millis) -> bool {
-    let LineEvent::Op { last, lat, .. } = &line.event else {
+fn is_cut_short(line: &RecordingFileLine, end: Millis) -> bool {
+    let RecordedEvent::Op { last, lat, .. } = &line.event else {
         return false;
     };
     last.is_null() && line.t > end - STOPPING && *lat < STOPPING
 }
 
 /// Returns each node with the port on which clients reach it.
-fn ports(recording: &[RecordedLine]) -> Vec<(&str, u16)> {
+fn ports(recording: &[RecordingFileLine]) -> Vec<(&str, u16)> {
     let started = recording.iter().filter_map(|line| {
-        let LineEvent::Start { node, port, .. } = &line.event else {
+        let RecordedEvent::Start { node, port, .. } = &line.event else {
             return None;
         };
         Some((node.as_str(), *port))
@@ -149,10 +151,10 @@ fn ports(recording: &[RecordedLine]) -> Vec<(&str, u16)> {
     started.collect()
 }
 
-fn mark(at: Millis, who: &str, text: &str) -> Option<ManualFailoverMark> {
+fn mark(at: Millis, who: &str, text: &str) -> Option<ManualFailoverMilestone> {
     let (_, before, what) = LOG.iter().find(|(start, _, _)| text.starts_with(start))?;
     let node = who.to_lowercase();
-    Some(ManualFailoverMark {
+    Some(ManualFailoverMilestone {
         at,
         what: format!("{node} {what}"),
         number: number(text, before),
@@ -173,9 +175,9 @@ fn number(text: &str, before: &str) -> Option<u64> {
 fn add_command(
     run: &mut ManualFailoverRun,
     ports: &[(&str, u16)],
-    event: &LineEvent,
+    event: &RecordedEvent,
 ) -> Result<(), String> {
-    let LineEvent::Op {
+    let RecordedEvent::Op {
         cmd,
         t0,
         node,
@@ -205,20 +207,20 @@ fn add_command(
         };
         let redirect = redirect.trim_start_matches('-');
         run.redirect = redirect.replace(&format!("MOVED {}", slot.0), "MOVED SLOT");
-        steps.push(RoutedReply {
+        steps.push(RedirectChainReply {
             node: letter(&hop.0),
             answer: format!("moved {}", letter(to)),
             at: hop.1 - run.start,
         });
     }
     let sent = t0 - run.start;
-    steps.push(RoutedReply {
+    steps.push(RedirectChainReply {
         node: letter(node),
         answer: answer(command, last),
         at: sent + lat,
     });
     run.redirects[(*red).min(3) as usize] += 1;
-    run.ops.push(RoutedCommand {
+    run.ops.push(CommandWithReplies {
         command,
         sent,
         steps,

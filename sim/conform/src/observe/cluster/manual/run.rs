@@ -21,9 +21,9 @@ pub struct ManualFailoverRun {
     /// The numbers of commands with zero, one, two, and three or more redirects.
     pub redirects: [u64; 4],
     /// The events at the servers.
-    pub marks: Vec<ManualFailoverMark>,
+    pub marks: Vec<ManualFailoverMilestone>,
     /// The client commands around the failover.
-    pub ops: Vec<RoutedCommand>,
+    pub ops: Vec<CommandWithReplies>,
     /// The smallest gap at which a mark and a request can be ordered.
     pub blur: Millis,
     /// The error of a server's timestamps.
@@ -32,7 +32,7 @@ pub struct ManualFailoverRun {
 
 /// An event at a server during a manual failover.
 #[derive(Clone, Debug)]
-pub struct ManualFailoverMark {
+pub struct ManualFailoverMilestone {
     /// The time of the event.
     pub at: Millis,
     /// The node and the event, such as `b won`.
@@ -43,18 +43,18 @@ pub struct ManualFailoverMark {
 
 /// A client command with every reply on its route.
 #[derive(Clone, Debug)]
-pub struct RoutedCommand {
+pub struct CommandWithReplies {
     /// `SET` or `GET`.
     pub command: &'static str,
     /// The time at which it was first sent.
     pub sent: Millis,
     /// The replies in order, ending with the final one.
-    pub steps: Vec<RoutedReply>,
+    pub steps: Vec<RedirectChainReply>,
 }
 
 /// One reply on a command's route.
 #[derive(Clone, Debug)]
-pub struct RoutedReply {
+pub struct RedirectChainReply {
     /// The node that replied.
     pub node: char,
     /// `moved a`, `ok`, `value`, or an error's code.
@@ -63,7 +63,7 @@ pub struct RoutedReply {
     pub at: Millis,
 }
 
-impl RoutedCommand {
+impl CommandWithReplies {
     /// Returns the nodes that the command visited, such as `a>b`.
     pub fn path(&self) -> String {
         let nodes: Vec<String> = self.steps.iter().map(|s| s.node.to_string()).collect();
@@ -151,17 +151,18 @@ impl ManualFailoverRun {
     }
 
     /// Returns the writes that `a` held until it became a replica.
-    pub fn held(&self) -> impl Iterator<Item = &RoutedCommand> {
+    pub fn held(&self) -> impl Iterator<Item = &CommandWithReplies> {
         let demoted = self.at("a demoted").unwrap_or(Millis::INFINITY);
         self.ops.iter().filter(move |op| {
-            let late = |step: &RoutedReply| step.node == 'a' && step.at >= demoted - self.clock;
+            let late =
+                |step: &RedirectChainReply| step.node == 'a' && step.at >= demoted - self.clock;
             op.command == "SET" && op.sent < demoted && op.steps.iter().any(late)
         })
     }
 
     /// Returns the longest latency of a held write.
     pub(crate) fn longest_hold(&self) -> Millis {
-        let took = |op: &RoutedCommand| op.steps.last().map_or(0.0, |step| step.at) - op.sent;
+        let took = |op: &CommandWithReplies| op.steps.last().map_or(0.0, |step| step.at) - op.sent;
         self.held().map(took).fold(0.0, f64::max)
     }
 }

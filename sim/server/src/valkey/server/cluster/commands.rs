@@ -2,12 +2,12 @@
 //! (8.0.1, cluster.c and cluster_legacy.c).
 
 use super::Cluster;
-use super::ping::Audience;
+use super::ping::PongRecipients;
 use super::slot_table::set_partner;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    Addr, ClusterFailover, ConnSlot, DropCause, DroppedWrites, ErrorKind, HashSlot, NodeId,
-    PeerAction, ReplOp, Reply, Server, SetSlot, TopologyId, TopologyRange, Turn, WriteId,
+    Addr, ClusterFailover, ConnSlot, DropCause, DroppedWrites, ErrorKind, EventLoopTurn, HashSlot,
+    NodeId, PeerAction, ReplOp, Reply, Server, SetSlot, TopologyId, TopologyRange, WriteId,
 };
 use rebound_engine::Time;
 
@@ -24,7 +24,7 @@ impl Server {
     /// `CLUSTER SLOTS`
     pub(in crate::valkey::server) fn cluster_slots_command(
         &mut self,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         self.cluster_command(turn, |cluster, turn| {
             Ok(Reply::Topology(cluster.topology(turn)))
@@ -35,7 +35,7 @@ impl Server {
     pub(in crate::valkey::server) fn cluster_failover_command(
         &mut self,
         how: ClusterFailover,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         self.cluster_command(turn, |cluster, turn| cluster.failover_command(how, turn))
     }
@@ -45,7 +45,7 @@ impl Server {
         &mut self,
         slot: HashSlot,
         what: SetSlot,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let occupied = self.cluster.as_ref().is_some_and(|cluster| {
             let of = |key| HashSlot::of_key(key, cluster.spec.keys_per_tag);
@@ -59,7 +59,7 @@ impl Server {
     /// `CLUSTER BUMPEPOCH`
     pub(in crate::valkey::server) fn cluster_bumpepoch_command(
         &mut self,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         self.cluster_command(turn, |cluster, turn| {
             let bumped = cluster.bump_config_epoch(turn);
@@ -73,7 +73,7 @@ impl Server {
         &mut self,
         how: PeerAction,
         peer: NodeId,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let has_keys = self.data.keys().next().is_some();
         self.cluster_command(turn, |cluster, turn| match how {
@@ -85,10 +85,11 @@ impl Server {
 
     fn cluster_command(
         &mut self,
-        turn: &mut Turn<'_>,
-        command: impl FnOnce(&mut Cluster, &mut Turn<'_>) -> Result<Reply, ErrorKind>,
+        turn: &mut EventLoopTurn<'_>,
+        command: impl FnOnce(&mut Cluster, &mut EventLoopTurn<'_>) -> Result<Reply, ErrorKind>,
     ) -> Reply {
-        let work = |cluster: &mut Cluster, turn: &mut Turn<'_>| Some(command(cluster, turn));
+        let work =
+            |cluster: &mut Cluster, turn: &mut EventLoopTurn<'_>| Some(command(cluster, turn));
         match self.with_cluster(turn, work) {
             None => Reply::Error(ErrorKind::ClusterDisabled),
             Some(Ok(reply)) => reply,
@@ -117,7 +118,7 @@ impl Server {
 impl Cluster {
     /// `clusterCommandSlots` (8.0.1, cluster.c) lists each range with its owner, and the owner's
     /// replicas that are not failed and have reported an offset (`isNodeAvailable`).
-    fn topology(&mut self, turn: &mut Turn<'_>) -> TopologyId {
+    fn topology(&mut self, turn: &mut EventLoopTurn<'_>) -> TopologyId {
         let owned = self.owners.ranges().into_iter();
         let ranges = owned.map(|(slots, owner)| TopologyRange {
             first: slots.first,
@@ -129,7 +130,7 @@ impl Cluster {
         turn.topologies.intern(ranges)
     }
 
-    fn available_replicas(&self, primary: NodeId, turn: &Turn<'_>) -> Vec<Addr> {
+    fn available_replicas(&self, primary: NodeId, turn: &EventLoopTurn<'_>) -> Vec<Addr> {
         let available = |id: &NodeId| {
             let node = self.node(*id);
             let offset = if *id == self.me {
@@ -152,7 +153,7 @@ impl Cluster {
         slot: HashSlot,
         what: SetSlot,
         occupied: bool,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Result<Reply, ErrorKind> {
         if !self.myself().is_primary() {
             return Err(ErrorKind::SetSlotOnReplica);
@@ -184,7 +185,13 @@ impl Cluster {
 
     /// `CLUSTER SETSLOT … NODE`. Only the importing node bumps its epoch, which makes the others
     /// accept its claim.
-    fn assign_slot(&mut self, slot: HashSlot, node: NodeId, occupied: bool, turn: &mut Turn<'_>) {
+    fn assign_slot(
+        &mut self,
+        slot: HashSlot,
+        node: NodeId,
+        occupied: bool,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if !occupied {
             set_partner(&mut self.migrating, slot, None);
         }
@@ -197,7 +204,7 @@ impl Cluster {
         if node == self.me && self.importing_from(slot).is_some() {
             set_partner(&mut self.importing, slot, None);
             self.bump_config_epoch(turn);
-            self.broadcast_pong(Audience::All, turn);
+            self.broadcast_pong(PongRecipients::All, turn);
         }
     }
 }

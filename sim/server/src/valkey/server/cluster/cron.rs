@@ -1,10 +1,10 @@
 //! `clusterCron`, ten times a second, and `clusterBeforeSleep`, in every turn (8.0.1,
 //! cluster_legacy.c:4917 and 5107).
 
-use super::node::Health;
-use super::ping::Audience;
-use super::{BusDirection, Cluster, Todo};
-use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, NodeId, Turn};
+use super::node::NodeFailureFlag;
+use super::ping::PongRecipients;
+use super::{BusDirection, Cluster, ClusterTodoFlags};
+use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, EventLoopTurn, NodeId};
 use rebound_engine::{DefaultChoice, Duration};
 
 /// The sample size for the once-a-second random PING.
@@ -12,18 +12,18 @@ const RANDOM_NODES: usize = 5;
 
 /// The result of checking a peer for timeouts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum PeerCheck {
+enum PeerTimeoutCheck {
     Fine,
     PossiblyFailing,
 }
 
 impl Cluster {
-    pub(super) fn cron(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.iteration += 1;
         self.pfail_nodes = 0;
         let mut budget = self.reconnect_budget(turn.config.cluster_node_timeout);
         for peer in self.others() {
-            if self.node(peer).health == Health::PossiblyFailing {
+            if self.node(peer).health == NodeFailureFlag::PossiblyFailing {
                 self.pfail_nodes += 1;
             }
             if self.check_handshake(peer, turn) {
@@ -35,7 +35,7 @@ impl Cluster {
         }
         let mut update_state = false;
         for peer in self.others() {
-            update_state |= self.check_peer(peer, turn) == PeerCheck::PossiblyFailing;
+            update_state |= self.check_peer(peer, turn) == PeerTimeoutCheck::PossiblyFailing;
         }
         self.manual_failover_check_timeout(turn);
         if !self.myself().is_primary() {
@@ -52,12 +52,12 @@ impl Cluster {
                 .all(|peer| !self.knows(peer) || self.is_connected(peer))
         {
             self.announces = false;
-            self.broadcast_pong(Audience::All, turn);
+            self.broadcast_pong(PongRecipients::All, turn);
         }
     }
 
     /// Pings the longest-silent node of a random sample. Runs once a second.
-    fn ping_random_node(&mut self, turn: &mut Turn<'_>) {
+    fn ping_random_node(&mut self, turn: &mut EventLoopTurn<'_>) {
         let mut oldest: Option<NodeId> = None;
         let count = self.count();
         for _ in 0..RANDOM_NODES {
@@ -85,9 +85,9 @@ impl Cluster {
 
     /// Reopens a silent link, pings a peer after half the node timeout, and marks it `PFAIL` after
     /// the whole timeout.
-    fn check_peer(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> PeerCheck {
+    fn check_peer(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> PeerTimeoutCheck {
         if !self.knows(peer) {
-            return PeerCheck::Fine;
+            return PeerTimeoutCheck::Fine;
         }
         let now = turn.now;
         let timeout = turn.config.cluster_node_timeout;
@@ -110,34 +110,39 @@ impl Cluster {
                 && self.manual.replica == Some(peer);
             if overdue || fails_over {
                 self.send_ping(peer, BusDirection::Out, BusKind::Ping, turn);
-                return PeerCheck::Fine;
+                return PeerTimeoutCheck::Fine;
             }
         }
         let Some(waited) = waited else {
-            return PeerCheck::Fine;
+            return PeerTimeoutCheck::Fine;
         };
-        if waited.min(silence) <= timeout || self.node(peer).health != Health::Reachable {
-            return PeerCheck::Fine;
+        if waited.min(silence) <= timeout || self.node(peer).health != NodeFailureFlag::Reachable {
+            return PeerTimeoutCheck::Fine;
         }
-        self.node_mut(peer).health = Health::PossiblyFailing;
+        self.node_mut(peer).health = NodeFailureFlag::PossiblyFailing;
         self.trace(ClusterEvent::PossiblyFailing { peer }, turn);
         let alone = self.size == 1 || turn.behaviour.cluster.fail_checked_at_pfail;
         if alone && self.myself().votes() {
             self.mark_node_as_failing_if_needed(peer, turn);
         }
-        PeerCheck::PossiblyFailing
+        PeerTimeoutCheck::PossiblyFailing
     }
 
     /// Returns whether to reopen a link. Both the PONG and all other data must be missing for half
     /// the node timeout. Since 9.2 a PONG that is missing for the whole timeout also suffices.
-    fn should_reopen_link(&self, waited: Duration, silence: Duration, turn: &Turn<'_>) -> bool {
+    fn should_reopen_link(
+        &self,
+        waited: Duration,
+        silence: Duration,
+        turn: &EventLoopTurn<'_>,
+    ) -> bool {
         let timeout = turn.config.cluster_node_timeout;
         let half = Duration(timeout.0 / 2);
         (waited > half && silence > half)
             || (turn.behaviour.cluster.renewed_despite_data && waited > timeout)
     }
 
-    pub(super) fn before_sleep(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         let todo = std::mem::take(&mut self.todo);
         // Since 9.0 the cluster state is updated before the election is scheduled.
         let state_first = turn.behaviour.cluster.planned_at_fail;
@@ -159,8 +164,8 @@ impl Cluster {
             self.save_config();
         }
         if todo.broadcast {
-            self.broadcast_pong(Audience::All, turn);
+            self.broadcast_pong(PongRecipients::All, turn);
         }
-        self.awake = std::mem::take(&mut self.written) && self.todo != Todo::default();
+        self.awake = std::mem::take(&mut self.written) && self.todo != ClusterTodoFlags::default();
     }
 }

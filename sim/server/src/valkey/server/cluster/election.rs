@@ -2,12 +2,12 @@
 //! `clusterFailoverReplaceYourPrimary`, 8.0.1, cluster_legacy.c).
 
 use super::packet::{Packet, PacketBody};
-use super::ping::Audience;
-use super::rank::{DelayTerms, Rank};
+use super::ping::PongRecipients;
+use super::rank::{ElectionDelayTerms, ReplicaRank};
 use super::{Cluster, ServerAction};
 use crate::valkey::{
-    BroadcastPolicy, BusKind, CannotFailOver, ClusterEvent, CountedRefusals, Defect, Effect,
-    ElectionReset, LostElection, NodeId, Turn, VoteRefusal,
+    BroadcastPolicy, BusKind, CannotFailOver, ClusterEvent, CountedVoteRefusals, Effect,
+    ElectionReset, EventLoopTurn, InjectedDefect, LostElectionRule, NodeId, VoteRefusal,
 };
 use rebound_engine::{Duration, Time};
 
@@ -23,7 +23,7 @@ pub(super) struct Election {
     /// `failover_auth_sent`
     sent: bool,
     /// The rank that is included in `at`.
-    rank: Rank,
+    rank: ReplicaRank,
     /// `failover_auth_epoch`
     epoch: u64,
     /// `cant_failover_reason`: the last reason traced.
@@ -42,7 +42,7 @@ const OPERATION_TIMEOUT: Duration = Duration::millis(2_000);
 impl Cluster {
     /// `clusterHandleReplicaFailover` (8.0.1, cluster_legacy.c:4511) schedules an election, starts
     /// it, and takes over once it is won. It runs in `clusterCron` and after every relevant change.
-    pub(super) fn handle_replica_failover(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn handle_replica_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.todo.handle_failover = false;
         let now = turn.now;
         let timeout = turn
@@ -83,8 +83,8 @@ impl Cluster {
         }
     }
 
-    fn votes_to_win(&self, turn: &Turn<'_>) -> u32 {
-        if turn.has(Defect::OneVoteWins) {
+    fn votes_to_win(&self, turn: &EventLoopTurn<'_>) -> u32 {
+        if turn.has(InjectedDefect::OneVoteWins) {
             1
         } else {
             self.quorum()
@@ -92,7 +92,7 @@ impl Cluster {
     }
 
     /// `clusterLogCantFailover` (8.0.1, cluster_legacy.c) traces the reason whenever it changes.
-    fn cannot_fail_over(&mut self, why: CannotFailOver, turn: &mut Turn<'_>) {
+    fn cannot_fail_over(&mut self, why: CannotFailOver, turn: &mut EventLoopTurn<'_>) {
         if self.election.cannot.replace(why) != Some(why) {
             self.trace(ClusterEvent::CannotFailOver { why }, turn);
         }
@@ -100,7 +100,7 @@ impl Cluster {
 
     /// Returns whether the replica's data are recent enough for an automatic failover
     /// (`cluster-replica-validity-factor`).
-    fn data_is_recent(&self, turn: &Turn<'_>) -> bool {
+    fn data_is_recent(&self, turn: &EventLoopTurn<'_>) -> bool {
         let config = &*turn.config;
         let factor = u64::from(config.cluster_replica_validity_factor);
         if factor == 0 {
@@ -120,16 +120,16 @@ impl Cluster {
 
     /// Schedules an election. An automatic one is delayed so that the FAIL can spread. Returns
     /// whether the election may start in this turn.
-    fn schedule_election(&mut self, turn: &mut Turn<'_>) -> bool {
+    fn schedule_election(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let rules = &turn.behaviour.cluster;
-        let Some(wait) = DelayTerms::new(rules, turn.config.cluster_node_timeout) else {
+        let Some(wait) = ElectionDelayTerms::new(rules, turn.config.cluster_node_timeout) else {
             // `random() % 0`
             turn.effects.push(Effect::Panic);
             return false;
         };
         let manual = self.manual.end.is_some();
         let rank = if manual {
-            Rank::default()
+            ReplicaRank::default()
         } else {
             self.rank(turn)
         };
@@ -149,7 +149,7 @@ impl Cluster {
         let in_one_turn = rules.best_replica_at_once || (manual && rules.manual_in_one_turn);
         // The election of a manual failover begins in the next turn at the latest.
         self.todo.handle_failover |= manual && !in_one_turn;
-        let Rank {
+        let ReplicaRank {
             replicas,
             primaries,
         } = rank;
@@ -159,18 +159,18 @@ impl Cluster {
             primaries,
         };
         self.trace(event, turn);
-        self.broadcast_pong(Audience::LocalReplicas, turn);
+        self.broadcast_pong(PongRecipients::LocalReplicas, turn);
         in_one_turn
     }
 
     /// Reschedules the election if the rank has changed, because siblings have reported new offsets
     /// or another primary has failed or recovered.
-    fn update_rank(&mut self, turn: &mut Turn<'_>) {
+    fn update_rank(&mut self, turn: &mut EventLoopTurn<'_>) {
         let (old, Some(at)) = (self.election.rank, self.election.at) else {
             return;
         };
         let rules = &turn.behaviour.cluster;
-        let Some(wait) = DelayTerms::new(rules, turn.config.cluster_node_timeout) else {
+        let Some(wait) = ElectionDelayTerms::new(rules, turn.config.cluster_node_timeout) else {
             return;
         };
         let rank = self.rank(turn);
@@ -189,7 +189,7 @@ impl Cluster {
 
     /// `clusterRequestFailoverAuth` requests votes from all nodes under a new epoch. Since 9.1,
     /// voters that have not seen the FAIL still vote for the best-ranked replica.
-    fn request_failover_auth(&mut self, turn: &mut Turn<'_>) {
+    fn request_failover_auth(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.current_epoch += 1;
         self.election.epoch = self.current_epoch;
         self.election.sent = true;
@@ -206,7 +206,7 @@ impl Cluster {
 
     /// Abandons the current election, if any. The next `clusterHandleReplicaFailover` schedules
     /// another.
-    pub(super) fn reset_election(&mut self, why: ElectionReset, turn: &mut Turn<'_>) {
+    pub(super) fn reset_election(&mut self, why: ElectionReset, turn: &mut EventLoopTurn<'_>) {
         if self.election.at.take().is_some() {
             let epoch = self.election.epoch;
             self.trace(ClusterEvent::ElectionReset { epoch, why }, turn);
@@ -216,7 +216,11 @@ impl Cluster {
 
     /// Handles a primary's new config epoch. An election in that epoch or an earlier one cannot be
     /// won (PR 1339).
-    pub(super) fn reset_election_if_superseded(&mut self, epoch: u64, turn: &mut Turn<'_>) {
+    pub(super) fn reset_election_if_superseded(
+        &mut self,
+        epoch: u64,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if turn.behaviour.cluster.reset_by_foreign_epoch
             && self.election.sent
             && epoch >= self.election.epoch
@@ -227,12 +231,17 @@ impl Cluster {
 
     /// Counts a vote if it is from a voting primary, and for this election's epoch or a later one.
     /// Until a scheduled election sends its request, that epoch is still the previous election's.
-    pub(super) fn process_vote(&mut self, sender: NodeId, packet: &Packet, turn: &Turn<'_>) {
+    pub(super) fn process_vote(
+        &mut self,
+        sender: NodeId,
+        packet: &Packet,
+        turn: &EventLoopTurn<'_>,
+    ) {
         let rules = &turn.behaviour.cluster;
         let asked = self.election.at.is_some() && self.election.sent;
         let again = match rules.lost_election {
-            LostElection::ByNumbers => false,
-            LostElection::ByVoter => self.election.has_answered(sender),
+            LostElectionRule::ByNumbers => false,
+            LostElectionRule::ByVoter => self.election.has_answered(sender),
         };
         if self.node(sender).votes()
             && packet.current_epoch >= self.election.epoch
@@ -251,7 +260,7 @@ impl Cluster {
         sender: NodeId,
         epoch: u64,
         why: VoteRefusal,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let rules = &turn.behaviour.cluster;
         let counts = self.election.at.is_some()
@@ -260,8 +269,8 @@ impl Cluster {
             && self.node(sender).votes()
             && !self.node(sender).is_failed()
             && match rules.counted_refusals {
-                CountedRefusals::All => true,
-                CountedRefusals::Curable => why.is_curable(),
+                CountedVoteRefusals::All => true,
+                CountedVoteRefusals::Curable => why.is_curable(),
             };
         if !counts {
             return;
@@ -273,14 +282,14 @@ impl Cluster {
     }
 
     /// Returns the highest number of votes that the election can still reach.
-    fn votes_within_reach(&self, rule: LostElection) -> u32 {
+    fn votes_within_reach(&self, rule: LostElectionRule) -> u32 {
         match rule {
-            LostElection::ByNumbers => {
+            LostElectionRule::ByNumbers => {
                 let failed = self.nodes.iter().filter(|n| n.votes() && n.is_failed());
                 let lost = failed.count() + self.election.refused.len();
                 self.size.saturating_sub(lost as u32)
             }
-            LostElection::ByVoter => {
+            LostElectionRule::ByVoter => {
                 let open = self.others().filter(|voter| {
                     let node = self.node(*voter);
                     node.votes() && !node.is_failed() && !self.election.has_answered(*voter)
@@ -290,7 +299,7 @@ impl Cluster {
         }
     }
 
-    fn election_won(&mut self, turn: &mut Turn<'_>) {
+    fn election_won(&mut self, turn: &mut EventLoopTurn<'_>) {
         let epoch = self.election.epoch;
         let me = self.me;
         let myself = self.node_mut(me);
@@ -303,7 +312,7 @@ impl Cluster {
 
     /// `clusterFailoverReplaceYourPrimary` (8.0.1, cluster_legacy.c:4473): the node becomes a
     /// primary, takes its old primary's slots in its own table, and broadcasts the change.
-    pub(super) fn replace_your_primary(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn replace_your_primary(&mut self, turn: &mut EventLoopTurn<'_>) {
         let Some(old) = self.myself().replicaof else {
             return;
         };
@@ -316,7 +325,7 @@ impl Cluster {
         self.save_config();
         match turn.behaviour.cluster.news {
             // The manual failover has not ended yet, so this PONG carries PAUSED.
-            BroadcastPolicy::WithNextPing => self.broadcast_pong(Audience::All, turn),
+            BroadcastPolicy::WithNextPing => self.broadcast_pong(PongRecipients::All, turn),
             // `CLUSTER_TODO_BROADCAST_ALL`. An election is won inside `clusterBeforeSleep`, so an
             // idle node broadcasts with its next cron (measured with 8.1.1 and 9.1.0: after 4 to
             // 101 ms).

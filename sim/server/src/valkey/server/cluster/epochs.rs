@@ -3,12 +3,12 @@
 
 use super::Cluster;
 use super::packet::Packet;
-use crate::valkey::{BroadcastPolicy, ClusterEvent, Defect, NodeId, Turn};
+use crate::valkey::{BroadcastPolicy, ClusterEvent, EventLoopTurn, InjectedDefect, NodeId};
 
 impl Cluster {
     /// `clusterBumpConfigEpochWithoutConsensus` takes a new epoch, unless the node already has the
     /// greatest. Returns whether it took one.
-    pub(super) fn bump_config_epoch(&mut self, turn: &mut Turn<'_>) -> bool {
+    pub(super) fn bump_config_epoch(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let greatest = self.nodes.iter().map(|node| node.config_epoch).max();
         let greatest = greatest.unwrap_or(0).max(self.current_epoch);
         let own = self.myself().config_epoch;
@@ -20,7 +20,7 @@ impl Cluster {
         behind
     }
 
-    fn take_next_epoch(&mut self, turn: &mut Turn<'_>) {
+    fn take_next_epoch(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.current_epoch += 1;
         let (me, epoch) = (self.me, self.current_epoch);
         self.node_mut(me).config_epoch = epoch;
@@ -35,13 +35,13 @@ impl Cluster {
         &mut self,
         sender: NodeId,
         packet: &Packet,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let collide = self.myself().is_primary()
             && self.node(sender).is_primary()
             && packet.config_epoch == self.myself().config_epoch
             && self.node(sender).config_epoch == self.myself().config_epoch;
-        if collide && self.me < sender && !turn.has(Defect::EpochShared) {
+        if collide && self.me < sender && !turn.has(InjectedDefect::EpochShared) {
             self.take_next_epoch(turn);
             self.save_config();
         }

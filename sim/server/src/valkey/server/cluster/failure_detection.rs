@@ -3,9 +3,9 @@
 //! cluster_legacy.c).
 
 use super::Cluster;
-use super::node::Health;
+use super::node::NodeFailureFlag;
 use super::packet::{Gossip, Packet, PacketBody};
-use crate::valkey::{ClusterEvent, Defect, FailureReports, NodeId, Turn};
+use crate::valkey::{ClusterEvent, EventLoopTurn, FailureReports, InjectedDefect, NodeId};
 use rebound_engine::{Duration, Time};
 
 impl Cluster {
@@ -14,7 +14,7 @@ impl Cluster {
         &mut self,
         sender: NodeId,
         packet: &Packet,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let PacketBody::Gossip(range) = packet.body.clone() else {
             return;
@@ -29,20 +29,20 @@ impl Cluster {
         }
     }
 
-    fn process_gossip(&mut self, sender: NodeId, entry: Gossip, turn: &mut Turn<'_>) {
+    fn process_gossip(&mut self, sender: NodeId, entry: Gossip, turn: &mut EventLoopTurn<'_>) {
         let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
         let rules = &turn.behaviour.cluster;
         let voter = self.node(sender).votes();
         let node = self.node_mut(entry.node);
         match entry.health {
-            Health::Reachable => {
+            NodeFailureFlag::Reachable => {
                 if voter || rules.failure_reports != FailureReports::OfAll {
                     node.remove_report(sender);
                 }
                 // Without evidence of a failure, adopt the sender's PONG time. Clocks may differ by
                 // 500 ms.
                 let pong_time = Time::ZERO + Duration::secs(u64::from(entry.pong_received));
-                let believed = rules.gossip_about_lost || node.health == Health::Reachable;
+                let believed = rules.gossip_about_lost || node.health == NodeFailureFlag::Reachable;
                 if believed
                     && node.ping_sent.is_none()
                     && node.count_reports(timeout, now) == 0
@@ -53,7 +53,7 @@ impl Cluster {
                     node.silent_before = Duration::ZERO;
                 }
             }
-            Health::PossiblyFailing | Health::Failing => {
+            NodeFailureFlag::PossiblyFailing | NodeFailureFlag::Failing => {
                 if voter {
                     node.add_report(sender, rules.failure_reports, now);
                     self.mark_node_as_failing_if_needed(entry.node, turn);
@@ -64,9 +64,13 @@ impl Cluster {
 
     /// `markNodeAsFailingIfNeeded`: a `PFAIL` node becomes `FAIL` once a majority of the primaries
     /// report it. The result is broadcast.
-    pub(super) fn mark_node_as_failing_if_needed(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn mark_node_as_failing_if_needed(
+        &mut self,
+        peer: NodeId,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
-        if self.node(peer).health != Health::PossiblyFailing {
+        if self.node(peer).health != NodeFailureFlag::PossiblyFailing {
             return;
         }
         let mut reports = self.node_mut(peer).count_reports(timeout, now);
@@ -75,7 +79,7 @@ impl Cluster {
             reports = voters.filter(|from| self.node(*from).votes()).count() as u32;
         }
         let failed = reports + u32::from(self.myself().votes()) >= self.quorum();
-        if !failed && !turn.has(Defect::FailedByOne) {
+        if !failed && !turn.has(InjectedDefect::FailedByOne) {
             return;
         }
         self.mark_node_as_failing(peer, turn);
@@ -84,10 +88,10 @@ impl Cluster {
 
     /// `markNodeAsFailing`. If the node is this replica's primary, the replica sets its
     /// primary-failed flag (9.1) and schedules its election in this turn (9.0).
-    fn mark_node_as_failing(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+    fn mark_node_as_failing(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         let rules = &turn.behaviour.cluster;
         let node = self.node_mut(peer);
-        node.health = Health::Failing;
+        node.health = NodeFailureFlag::Failing;
         node.failed_at = turn.now;
         if self.myself().replicaof == Some(peer) {
             let me = self.me;
@@ -100,7 +104,7 @@ impl Cluster {
     }
 
     /// Handles a FAIL message, whose sender has counted a majority.
-    pub(super) fn process_fail(&mut self, about: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn process_fail(&mut self, about: NodeId, turn: &mut EventLoopTurn<'_>) {
         if about != self.me && self.knows(about) && !self.node(about).is_failed() {
             self.mark_node_as_failing(about, turn);
         }
@@ -109,11 +113,15 @@ impl Cluster {
     /// `clearNodeFailureIfNeeded`, for a `FAIL` node that replies again. A replica or a slotless
     /// primary is cleared at once. A primary that still has slots is cleared after twice the node
     /// timeout (`CLUSTER_FAIL_UNDO_TIME_MULT`).
-    pub(super) fn clear_node_failure_if_needed(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn clear_node_failure_if_needed(
+        &mut self,
+        peer: NodeId,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let undo_time = turn.config.cluster_node_timeout.times(2);
         let node = self.node_mut(peer);
         if !node.votes() || turn.now.since(node.failed_at) > undo_time {
-            node.health = Health::Reachable;
+            node.health = NodeFailureFlag::Reachable;
             if self.myself().replicaof == Some(peer) {
                 let me = self.me;
                 self.node_mut(me).primary_failed = false;

@@ -2,8 +2,8 @@
 //! (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c).
 
 use super::membership::PeerStatus;
-use super::node::{BusLinkState, Health};
-use crate::valkey::{Addr, ClusterHealth, HashSlot, NodeId, Server, SlotRange, Turn};
+use super::node::{BusLinkState, NodeFailureFlag};
+use crate::valkey::{Addr, ClusterHealth, EventLoopTurn, HashSlot, NodeId, Server, SlotRange};
 
 /// A cluster as one of its nodes sees it.
 #[derive(Clone, Debug)]
@@ -46,7 +46,10 @@ pub struct ClusterMember {
 }
 
 impl Server {
-    pub(in crate::valkey::server) fn cluster_info(&self, turn: &Turn<'_>) -> Option<ClusterInfo> {
+    pub(in crate::valkey::server) fn cluster_info(
+        &self,
+        turn: &EventLoopTurn<'_>,
+    ) -> Option<ClusterInfo> {
         let cluster = self.cluster.as_ref()?;
         let owned = cluster.owners.ranges();
         let nodes = (0..).map(NodeId).zip(&cluster.nodes);
@@ -58,7 +61,7 @@ impl Server {
                 endpoint: turn.endpoint(id),
                 replica_of: node.replicaof,
                 shard: node.shard,
-                suspected: node.health == Health::PossiblyFailing,
+                suspected: node.health == NodeFailureFlag::PossiblyFailing,
                 failed: node.is_failed(),
                 connected: id == cluster.me || node.link.state != BusLinkState::None,
                 epoch: cluster.node(node.replicaof.unwrap_or(id)).config_epoch,

@@ -4,7 +4,7 @@
 
 use super::node::BusLinkState;
 use super::{BusDirection, Cluster};
-use crate::valkey::{BusKind, BusMessage, Effect, NodeId, Turn};
+use crate::valkey::{BusKind, BusMessage, Effect, EventLoopTurn, NodeId};
 use rebound_engine::Duration;
 
 /// The time from one `clusterCron` to the next.
@@ -21,7 +21,12 @@ impl Cluster {
     /// `clusterNodeCronHandleReconnect` opens a missing link. Since 9.0 it does so only if the peer
     /// has an inbound link, the last attempt is a twentieth of the node timeout old, or the budget
     /// is non-zero. As in Valkey, a negative budget counts as non-zero.
-    pub(super) fn handle_reconnect(&mut self, peer: NodeId, budget: &mut i64, turn: &mut Turn<'_>) {
+    pub(super) fn handle_reconnect(
+        &mut self,
+        peer: NodeId,
+        budget: &mut i64,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let (now, pause) = (turn.now, turn.config.cluster_node_timeout.0 / 20);
         let node = self.node_mut(peer);
         let waits = turn.behaviour.cluster.dials_are_rationed
@@ -41,7 +46,7 @@ impl Cluster {
 
     /// `clusterLinkConnectHandler` sends the queued messages, then PING or MEET. A PING that was
     /// outstanding on an earlier link keeps its send time.
-    pub(super) fn link_connected(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn link_connected(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         let link = &mut self.node_mut(peer).link;
         if link.state != BusLinkState::Connecting {
             return;
@@ -73,7 +78,7 @@ impl Cluster {
     }
 
     /// Closes an outbound link (`freeClusterLink`).
-    pub(super) fn free_link(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn free_link(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         turn.effects.push(Effect::BusClose(peer, BusDirection::Out));
         self.link_lost(peer);
     }
@@ -92,7 +97,7 @@ impl Cluster {
         peer: NodeId,
         direction: BusDirection,
         message: BusMessage,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         match direction {
             BusDirection::In => {
@@ -116,7 +121,7 @@ impl Cluster {
     }
 
     /// `clusterBroadcastMessage`
-    pub(super) fn broadcast(&mut self, message: BusMessage, turn: &mut Turn<'_>) {
+    pub(super) fn broadcast(&mut self, message: BusMessage, turn: &mut EventLoopTurn<'_>) {
         for peer in self.others() {
             self.send_message(peer, BusDirection::Out, message, turn);
         }

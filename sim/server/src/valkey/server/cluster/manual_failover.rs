@@ -5,8 +5,8 @@
 use super::packet::Packet;
 use super::{BusDirection, Cluster, ServerAction};
 use crate::valkey::{
-    BusKind, ClusterEvent, ClusterFailover, Defect, ElectionReset, ErrorKind, ManualFailoverEnd,
-    NodeId, Reply, Turn,
+    BusKind, ClusterEvent, ClusterFailover, ElectionReset, ErrorKind, EventLoopTurn,
+    InjectedDefect, ManualFailoverEnd, NodeId, Reply,
 };
 use rebound_engine::{Duration, Time};
 
@@ -33,7 +33,7 @@ const TIMEOUT_BEFORE_8_1: Duration = Duration::millis(5_000);
 pub(super) const PAUSE_MULT: u64 = 2;
 
 /// Returns the timeout of a manual failover.
-pub(super) fn timeout(turn: &Turn<'_>) -> Duration {
+pub(super) fn timeout(turn: &EventLoopTurn<'_>) -> Duration {
     if turn.behaviour.cluster.manual_timeout_option {
         turn.config.cluster_manual_failover_timeout
     } else {
@@ -46,7 +46,7 @@ impl Cluster {
     pub(super) fn failover_command(
         &mut self,
         how: ClusterFailover,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Result<Reply, ErrorKind> {
         let Some(primary) = self.myself().replicaof else {
             return Err(ErrorKind::ClusterFailoverOnPrimary);
@@ -82,7 +82,7 @@ impl Cluster {
         &mut self,
         sender: NodeId,
         direction: BusDirection,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if self.node(sender).replicaof != Some(self.me) {
             return;
@@ -109,7 +109,7 @@ impl Cluster {
     }
 
     /// Starts a manual failover that was waiting for the end of a slot migration.
-    pub(super) fn resume_manual_failover(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn resume_manual_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
         if !self.has_granted_export()
             && let Some((sender, direction)) = self.manual.waits.take()
         {
@@ -131,7 +131,7 @@ impl Cluster {
 
     /// `clusterHandleManualFailover`, on the replica: the election may start once the replica has
     /// reached the primary's paused offset.
-    pub(super) fn handle_manual_failover(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn handle_manual_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
         let (Some(_), false, Some(offset)) = (
             self.manual.end,
             self.manual.can_start,
@@ -139,7 +139,9 @@ impl Cluster {
         ) else {
             return;
         };
-        if offset == self.server_view.replica_offset || turn.has(Defect::ManualOffsetUnchecked) {
+        if offset == self.server_view.replica_offset
+            || turn.has(InjectedDefect::ManualOffsetUnchecked)
+        {
             self.manual_failover_can_start(turn);
             self.todo.handle_failover = true;
         } else {
@@ -149,7 +151,7 @@ impl Cluster {
 
     /// `manualFailoverCanStart` (8.0.5) resets any earlier election, which would otherwise block a
     /// new one until it has expired.
-    fn manual_failover_can_start(&mut self, turn: &mut Turn<'_>) {
+    fn manual_failover_can_start(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.manual.can_start = true;
         if turn.behaviour.cluster.manual_resets_election {
             self.reset_election(ElectionReset::ManualFailover, turn);
@@ -157,18 +159,18 @@ impl Cluster {
     }
 
     /// `manualFailoverCheckTimeout`
-    pub(super) fn manual_failover_check_timeout(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn manual_failover_check_timeout(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.manual.end.is_some_and(|end| end < turn.now) {
             self.end_manual_failover(ManualFailoverEnd::TimedOut, turn);
         }
     }
 
     /// `resetManualFailover`. This also ends the primary's pause, except up to 6.2.7.
-    pub(super) fn reset_manual_failover(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn reset_manual_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.end_manual_failover(ManualFailoverEnd::Over, turn);
     }
 
-    fn end_manual_failover(&mut self, how: ManualFailoverEnd, turn: &mut Turn<'_>) {
+    fn end_manual_failover(&mut self, how: ManualFailoverEnd, turn: &mut EventLoopTurn<'_>) {
         if self.manual.end.is_none() {
             return;
         }

@@ -1,11 +1,11 @@
 //! Cluster membership: `CLUSTER MEET`, `CLUSTER FORGET`, `CLUSTER REPLICATE`, and discovery by
 //! gossip (8.0.1, cluster_legacy.c: `clusterStartHandshake`, `clusterDelNode`, `nodes_black_list`).
 
-use super::node::{ClusterNode, Health};
+use super::node::{ClusterNode, NodeFailureFlag};
 use super::packet::Packet;
-use super::ping::{Audience, seconds};
+use super::ping::{PongRecipients, seconds};
 use super::{BusDirection, Cluster};
-use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, NodeId, Reply, Turn};
+use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, NodeId, Reply};
 use rebound_engine::{Duration, Time};
 
 /// A peer's status in the node table.
@@ -31,7 +31,7 @@ pub(super) struct BlacklistEntry {
 const BLACKLIST_TTL: u32 = 60;
 
 /// `getHandshakeTimeout`
-fn handshake_timeout(turn: &Turn<'_>) -> Duration {
+fn handshake_timeout(turn: &EventLoopTurn<'_>) -> Duration {
     turn.config.cluster_node_timeout.max(Duration::secs(1))
 }
 
@@ -56,7 +56,7 @@ impl Cluster {
     }
 
     /// `CLUSTER MEET` sends a MEET on the existing link, or else on the next one.
-    pub(super) fn meet_command(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn meet_command(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> Reply {
         if peer == self.me {
             return Reply::Ok;
         }
@@ -76,7 +76,7 @@ impl Cluster {
     }
 
     /// Handles a MEET by starting a handshake with an unknown sender.
-    pub(super) fn process_meet(&mut self, sender: NodeId, turn: &Turn<'_>) {
+    pub(super) fn process_meet(&mut self, sender: NodeId, turn: &EventLoopTurn<'_>) {
         if self.node(sender).is_unknown() {
             self.begin_handshake(sender, turn.now);
         }
@@ -88,7 +88,7 @@ impl Cluster {
         &mut self,
         peer: NodeId,
         packet: &Packet,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let now = turn.now;
         let node = self.node_mut(peer);
@@ -104,8 +104,8 @@ impl Cluster {
     pub(super) fn add_gossiped_node(
         &mut self,
         unknown: NodeId,
-        health: Health,
-        turn: &mut Turn<'_>,
+        health: NodeFailureFlag,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let now = seconds(turn.now);
         if self
@@ -124,7 +124,7 @@ impl Cluster {
 
     /// Repeats a MEET where needed, and drops a handshake that has exceeded the node timeout
     /// (`clusterNodeCronHandleReconnect`). Returns whether the peer is still in the table.
-    pub(super) fn check_handshake(&mut self, peer: NodeId, turn: &mut Turn<'_>) -> bool {
+    pub(super) fn check_handshake(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> bool {
         match self.node(peer).membership {
             PeerStatus::Unknown => false,
             PeerStatus::Known => {
@@ -141,7 +141,7 @@ impl Cluster {
 
     /// Sends a MEET to a peer that has had no inbound link for a while, since it may not know this
     /// node (PR 1307).
-    fn resend_meet(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+    fn resend_meet(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         let (now, handshake_timeout) = (turn.now, handshake_timeout(turn));
         let node = self.node(peer);
         let waits = |since: Time| now.since(since) > handshake_timeout;
@@ -160,7 +160,7 @@ impl Cluster {
     pub(super) fn forget_command(
         &mut self,
         peer: NodeId,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Result<Reply, ErrorKind> {
         if peer == self.me {
             return Err(ErrorKind::ForgetMyself);
@@ -180,7 +180,7 @@ impl Cluster {
         Ok(Reply::Ok)
     }
 
-    fn forget(&mut self, peer: NodeId, until: u32, turn: &mut Turn<'_>) {
+    fn forget(&mut self, peer: NodeId, until: u32, turn: &mut EventLoopTurn<'_>) {
         self.blacklist.retain(|entry| entry.node != peer);
         self.blacklist.push(BlacklistEntry { node: peer, until });
         self.del_node(peer, turn);
@@ -190,7 +190,7 @@ impl Cluster {
     }
 
     /// `clusterDelNode`
-    fn del_node(&mut self, peer: NodeId, turn: &mut Turn<'_>) {
+    fn del_node(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
         self.migrating.retain(|(_, partner)| *partner != peer);
         self.importing.retain(|(_, partner)| *partner != peer);
         self.del_node_slots(peer);
@@ -207,7 +207,7 @@ impl Cluster {
 
     /// Returns the blacklisted nodes with their remaining seconds, for a PING or PONG (7.2;
     /// `CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
-    pub(super) fn forgotten(&self, turn: &Turn<'_>) -> Box<[(NodeId, u32)]> {
+    pub(super) fn forgotten(&self, turn: &EventLoopTurn<'_>) -> Box<[(NodeId, u32)]> {
         if self.blacklist.is_empty() || !turn.behaviour.cluster.forgotten_by_all {
             return Box::default();
         }
@@ -219,7 +219,11 @@ impl Cluster {
     }
 
     /// Forgets the nodes that a packet lists as forgotten, except this node's primary.
-    pub(super) fn process_forgotten_nodes(&mut self, packet: &Packet, turn: &mut Turn<'_>) {
+    pub(super) fn process_forgotten_nodes(
+        &mut self,
+        packet: &Packet,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         for (peer, left) in &packet.forgotten {
             if *peer != self.me && self.knows(*peer) && self.myself().replicaof != Some(*peer) {
                 self.forget(*peer, seconds(turn.now) + left, turn);
@@ -232,7 +236,7 @@ impl Cluster {
         &mut self,
         primary: NodeId,
         has_keys: bool,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Result<Reply, ErrorKind> {
         if primary == self.me {
             return Err(ErrorKind::ReplicateMyself);
@@ -248,7 +252,7 @@ impl Cluster {
         }
         if self.myself().replicaof != Some(primary) {
             self.set_primary(primary, true, true, turn);
-            self.broadcast_pong(Audience::All, turn);
+            self.broadcast_pong(PongRecipients::All, turn);
             self.todo.update_state = true;
             self.todo.save_config = true;
         }

@@ -32,7 +32,7 @@ mod vote;
 use std::sync::Arc;
 
 pub use self::info::{ClusterInfo, ClusterMember};
-pub use self::packet::Packets;
+pub use self::packet::ClusterBusPackets;
 pub use self::startup::ClusterSpec;
 
 use self::election::Election;
@@ -43,7 +43,7 @@ use self::slot_table::SlotTable;
 use self::startup::NodesConf;
 use super::blocked::RoleChange;
 use super::primary_link::ReplState;
-use super::{Effect, Server, Turn};
+use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
@@ -76,7 +76,7 @@ pub enum BusInput {
 
 /// The work deferred to `clusterBeforeSleep` (`CLUSTER_TODO_…`).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Todo {
+struct ClusterTodoFlags {
     handle_failover: bool,
     handle_manual_failover: bool,
     update_state: bool,
@@ -135,7 +135,7 @@ pub(super) struct Cluster {
     size: u32,
     election: Election,
     manual: ManualFailover,
-    todo: Todo,
+    todo: ClusterTodoFlags,
     /// A message was sent in this turn.
     written: bool,
     /// The next turn follows at once, because a message was sent and work remains.
@@ -207,7 +207,7 @@ impl Cluster {
         self.size / 2 + 1
     }
 
-    fn trace(&self, event: ClusterEvent, turn: &mut Turn<'_>) {
+    fn trace(&self, event: ClusterEvent, turn: &mut EventLoopTurn<'_>) {
         turn.effects.push(Effect::Note(ServerEvent::Cluster(event)));
     }
 
@@ -245,8 +245,8 @@ impl Server {
     /// Runs `work` on the cluster state, then applies the actions that it queued.
     fn with_cluster<R: Default>(
         &mut self,
-        turn: &mut Turn<'_>,
-        work: impl FnOnce(&mut Cluster, &mut Turn<'_>) -> R,
+        turn: &mut EventLoopTurn<'_>,
+        work: impl FnOnce(&mut Cluster, &mut EventLoopTurn<'_>) -> R,
     ) -> R {
         let server_view = self.server_view(turn);
         let Some(cluster) = &mut self.cluster else {
@@ -266,7 +266,7 @@ impl Server {
         result
     }
 
-    fn apply_action(&mut self, action: ServerAction, turn: &mut Turn<'_>) {
+    fn apply_action(&mut self, action: ServerAction, turn: &mut EventLoopTurn<'_>) {
         match action {
             ServerAction::SetPrimary { primary, full_sync } => {
                 let primary = AddressBook::of(primary);
@@ -291,7 +291,7 @@ impl Server {
 
     /// Copies the replication state. The data age is in whole seconds of the host's clock, as in
     /// `clusterHandleReplicaFailover`.
-    fn server_view(&self, turn: &Turn<'_>) -> ServerView {
+    fn server_view(&self, turn: &EventLoopTurn<'_>) -> ServerView {
         let connected = self.link.repl_state == ReplState::Connected;
         let since = if connected {
             Some(self.link.last_io)
@@ -310,7 +310,12 @@ impl Server {
     }
 
     /// Handles an event on the cluster bus.
-    pub(super) fn bus_input(&mut self, peer: NodeId, input: BusInput, turn: &mut Turn<'_>) {
+    pub(super) fn bus_input(
+        &mut self,
+        peer: NodeId,
+        input: BusInput,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         self.with_cluster(turn, |cluster, turn| match input {
             BusInput::Connected => cluster.link_connected(peer, turn),
             BusInput::Failed | BusInput::Closed(BusDirection::Out) => cluster.link_lost(peer),
@@ -323,13 +328,13 @@ impl Server {
     }
 
     /// `clusterCron`, ten times a second.
-    pub(super) fn cluster_cron(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn cluster_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.with_cluster(turn, Cluster::cron);
         self.slot_migration_cron(turn);
     }
 
     /// `clusterBeforeSleep`
-    pub(super) fn cluster_before_sleep(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn cluster_before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.with_cluster(turn, Cluster::before_sleep);
         self.slot_migrations_before_sleep(turn);
     }

@@ -1,13 +1,13 @@
 //! An entry of the node table (`clusterNode`, 8.0.1, cluster_legacy.h).
 
 use super::membership::PeerStatus;
-use super::packet::SlotsId;
+use super::packet::SlotBitmapId;
 use crate::valkey::{BusMessage, FailureReports, NodeId};
 use rebound_engine::{Duration, Time};
 
 /// A node's failure flag. At most one of `CLUSTER_NODE_PFAIL` and `CLUSTER_NODE_FAIL` is set.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Health {
+pub(super) enum NodeFailureFlag {
     /// Neither flag is set.
     #[default]
     Reachable,
@@ -44,7 +44,7 @@ pub(super) struct ClusterNode {
     pub(super) replicaof: Option<NodeId>,
     /// `shard_id`, represented by the shard's original primary.
     pub(super) shard: NodeId,
-    pub(super) health: Health,
+    pub(super) health: NodeFailureFlag,
     /// `CLUSTER_NODE_MIGRATE_TO`: the node is a valid target for replica migration.
     pub(super) migrate_to: bool,
     /// `orphaned_time`: the time since which this primary has had no working replicas.
@@ -60,7 +60,7 @@ pub(super) struct ClusterNode {
     /// `numslots`. The slots themselves are in the slot table.
     pub(super) slots: u32,
     /// The cached ID of the node's slot bitmap. A change of its slots clears it.
-    pub(super) slots_id: Option<SlotsId>,
+    pub(super) slots_id: Option<SlotBitmapId>,
     /// The send time of the outstanding PING.
     pub(super) ping_sent: Option<Time>,
     pub(super) pong_received: Time,
@@ -92,7 +92,7 @@ impl ClusterNode {
         ClusterNode {
             replicaof: None,
             shard,
-            health: Health::Reachable,
+            health: NodeFailureFlag::Reachable,
             migrate_to: false,
             orphaned_at: None,
             failed_at: Time::ZERO,
@@ -141,7 +141,7 @@ impl ClusterNode {
     }
 
     pub(super) fn is_failed(&self) -> bool {
-        self.health == Health::Failing
+        self.health == NodeFailureFlag::Failing
     }
 
     /// `clusterNodeIsVotingPrimary`: a primary with slots.

@@ -5,21 +5,21 @@
 
 use std::ops::Range;
 
-use super::node::Health;
+use super::node::NodeFailureFlag;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{BusKind, BusMessage, NodeId, PacketId, VoteRefusal};
 use rebound_engine::memory;
 
-/// The index of a slot bitmap in [`Packets`].
+/// The index of a slot bitmap in [`ClusterBusPackets`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct SlotsId(u32);
+pub(super) struct SlotBitmapId(u32);
 
 /// An entry of the gossip section (`clusterMsgDataGossip`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Gossip {
     pub(super) node: NodeId,
     /// The node's failure flag. The model gossips no other flags.
-    pub(super) health: Health,
+    pub(super) health: NodeFailureFlag,
     /// The time of the node's last PONG, in whole seconds.
     pub(super) pong_received: u32,
 }
@@ -28,12 +28,12 @@ pub(super) struct Gossip {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PacketBody {
     Nothing,
-    /// The gossip of a PING or PONG, as a range of entries in [`Packets`].
+    /// The gossip of a PING or PONG, as a range of entries in [`ClusterBusPackets`].
     Gossip(Range<u32>),
     /// The failed node.
     Fail(NodeId),
     /// A node, its config epoch and its slots.
-    Update(NodeId, u64, SlotsId),
+    Update(NodeId, u64, SlotBitmapId),
     /// The epoch of a vote request, and the reason for refusing it (9.2).
     Refusal(u64, VoteRefusal),
 }
@@ -62,7 +62,7 @@ pub(super) struct Packet {
     /// The replication offset.
     pub(super) offset: u64,
     /// The slots of the sender or, for a replica, of its primary.
-    pub(super) slots: SlotsId,
+    pub(super) slots: SlotBitmapId,
     /// Blacklisted nodes with their remaining seconds (`CLUSTERMSG_EXT_TYPE_FORGOTTEN_NODE`).
     pub(super) forgotten: Box<[(NodeId, u32)]>,
     pub(super) body: PacketBody,
@@ -70,13 +70,13 @@ pub(super) struct Packet {
 
 /// The packets of a run, by [`PacketId`].
 #[derive(Debug, Default)]
-pub struct Packets {
+pub struct ClusterBusPackets {
     packets: Vec<Packet>,
     gossip: Vec<Gossip>,
     slots: Vec<(SlotSet, u64)>,
 }
 
-impl Packets {
+impl ClusterBusPackets {
     /// Removes all packets and keeps the allocations.
     pub fn clear(&mut self) {
         self.packets.clear();
@@ -93,17 +93,17 @@ impl Packets {
     }
 
     /// Interns a slot bitmap.
-    pub(super) fn keep_slots(&mut self, set: &SlotSet) -> SlotsId {
+    pub(super) fn keep_slots(&mut self, set: &SlotSet) -> SlotBitmapId {
         let sum = set.sum();
         let known = |kept: &(SlotSet, u64)| kept.1 == sum && kept.0 == *set;
         let index = self.slots.iter().rposition(known).unwrap_or_else(|| {
             self.slots.push((set.clone(), sum));
             self.slots.len() - 1
         });
-        SlotsId(index as u32)
+        SlotBitmapId(index as u32)
     }
 
-    pub(super) fn slots(&self, id: SlotsId) -> &SlotSet {
+    pub(super) fn slots(&self, id: SlotBitmapId) -> &SlotSet {
         &self.slots[id.0 as usize].0
     }
 
@@ -196,7 +196,7 @@ mod tests {
     use super::*;
     use crate::valkey::hash_slot::HashSlot;
 
-    fn packet(slots: SlotsId) -> Packet {
+    fn packet(slots: SlotBitmapId) -> Packet {
         Packet {
             sender: NodeId(1),
             shard: NodeId(1),
@@ -218,7 +218,7 @@ mod tests {
     /// Packets that differ in any field must hash differently in a trace.
     #[test]
     fn the_checksum_tells_packets_apart() {
-        let mut packets = Packets::default();
+        let mut packets = ClusterBusPackets::default();
         let none = packets.keep_slots(&SlotSet::default());
         let one = SlotSet::from_iter([HashSlot(7).into()]);
         let some = packets.keep_slots(&one);

@@ -1,15 +1,15 @@
 //! Construction and sending of packets: the common header, and PING and PONG with their gossip
 //! (`clusterBuildMessageHdr`, `clusterSendPing`, `clusterBroadcastPong`, 8.0.1, cluster_legacy.c).
 
-use super::node::Health;
+use super::node::NodeFailureFlag;
 use super::packet::{Gossip, Packet, PacketBody};
 use super::{BusDirection, Cluster};
-use crate::valkey::{BusKind, ClusterHealth, GossipChoice, NodeId, Turn};
+use crate::valkey::{BusKind, ClusterHealth, EventLoopTurn, GossipChoice, NodeId};
 use rebound_engine::{DefaultChoice, Time};
 
 /// The recipients of `clusterBroadcastPong`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Audience {
+pub(super) enum PongRecipients {
     /// `CLUSTER_BROADCAST_ALL`
     All,
     /// `CLUSTER_BROADCAST_LOCAL_REPLICAS`: the replicas of this node's primary, or its own.
@@ -23,7 +23,7 @@ pub(super) fn seconds(time: Time) -> u32 {
 
 impl Cluster {
     /// `clusterBuildMessageHdr`: a replica sends its primary's slots and epoch.
-    pub(super) fn packet(&mut self, body: PacketBody, turn: &mut Turn<'_>) -> Packet {
+    pub(super) fn packet(&mut self, body: PacketBody, turn: &mut EventLoopTurn<'_>) -> Packet {
         let primary = self.my_primary();
         let slots = self.slots_id(primary, turn.packets);
         let forgotten = match body {
@@ -63,7 +63,7 @@ impl Cluster {
         peer: NodeId,
         direction: BusDirection,
         kind: BusKind,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if direction == BusDirection::Out && kind == BusKind::Ping {
             self.node_mut(peer).ping_sent = Some(turn.now);
@@ -77,7 +77,7 @@ impl Cluster {
         self.send_message(peer, direction, message, turn);
     }
 
-    fn gossip_section(&self, peer: NodeId, turn: &mut Turn<'_>) -> std::ops::Range<u32> {
+    fn gossip_section(&self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> std::ops::Range<u32> {
         let begin = turn.packets.gossip_len();
         let count = self.count();
         let fresh = count.saturating_sub(2);
@@ -88,7 +88,7 @@ impl Cluster {
         }
         let mut left = self.pfail_nodes;
         for id in self.others() {
-            if left > 0 && self.node(id).health == Health::PossiblyFailing {
+            if left > 0 && self.node(id).health == NodeFailureFlag::PossiblyFailing {
                 self.push_gossip(id, turn);
                 left -= 1;
             }
@@ -102,11 +102,11 @@ impl Cluster {
         id != self.me
             && id != peer
             && self.knows(id)
-            && self.node(id).health != Health::PossiblyFailing
+            && self.node(id).health != NodeFailureFlag::PossiblyFailing
     }
 
     /// Picks consecutive nodes. It scans two extra, in case the sender and receiver are among them.
-    fn gossip_in_a_row(&self, peer: NodeId, wanted: u32, turn: &mut Turn<'_>) {
+    fn gossip_in_a_row(&self, peer: NodeId, wanted: u32, turn: &mut EventLoopTurn<'_>) {
         let count = self.count();
         let first = turn
             .chance
@@ -123,7 +123,13 @@ impl Cluster {
     }
 
     /// Picks nodes independently. Duplicates are skipped, so the result can be fewer than `wanted`.
-    fn gossip_one_by_one(&self, peer: NodeId, wanted: u32, begin: u32, turn: &mut Turn<'_>) {
+    fn gossip_one_by_one(
+        &self,
+        peer: NodeId,
+        wanted: u32,
+        begin: u32,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let count = self.count();
         let mut fresh = count.saturating_sub(2);
         let mut left = wanted * 3;
@@ -156,7 +162,7 @@ impl Cluster {
     }
 
     /// `clusterSetGossipEntry`
-    fn push_gossip(&self, node: NodeId, turn: &mut Turn<'_>) {
+    fn push_gossip(&self, node: NodeId, turn: &mut EventLoopTurn<'_>) {
         let about = self.node(node);
         turn.packets.push_gossip(Gossip {
             node,
@@ -166,12 +172,16 @@ impl Cluster {
     }
 
     /// `clusterBroadcastPong`
-    pub(super) fn broadcast_pong(&mut self, audience: Audience, turn: &mut Turn<'_>) {
+    pub(super) fn broadcast_pong(
+        &mut self,
+        audience: PongRecipients,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         for peer in self.others() {
             let replicaof = self.node(peer).replicaof;
             let meant = match audience {
-                Audience::All => true,
-                Audience::LocalReplicas => {
+                PongRecipients::All => true,
+                PongRecipients::LocalReplicas => {
                     replicaof.is_some()
                         && (replicaof == Some(self.me) || replicaof == self.myself().replicaof)
                 }
@@ -183,7 +193,7 @@ impl Cluster {
     }
 
     /// Sends a packet without a payload.
-    pub(super) fn send_bare(&mut self, peer: NodeId, kind: BusKind, turn: &mut Turn<'_>) {
+    pub(super) fn send_bare(&mut self, peer: NodeId, kind: BusKind, turn: &mut EventLoopTurn<'_>) {
         if self.has_link(peer) {
             let packet = self.packet(PacketBody::Nothing, turn);
             let message = turn.packets.store(kind, packet);
@@ -192,14 +202,19 @@ impl Cluster {
     }
 
     /// `clusterSendFail`
-    pub(super) fn send_fail(&mut self, about: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn send_fail(&mut self, about: NodeId, turn: &mut EventLoopTurn<'_>) {
         let packet = self.packet(PacketBody::Fail(about), turn);
         let message = turn.packets.store(BusKind::Fail, packet);
         self.broadcast(message, turn);
     }
 
     /// `clusterSendUpdate`. It omits slots that their owner has stopped claiming.
-    pub(super) fn send_update(&mut self, peer: NodeId, about: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn send_update(
+        &mut self,
+        peer: NodeId,
+        about: NodeId,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if !self.has_link(peer) {
             return;
         }

@@ -1,10 +1,10 @@
 //! Handling of incoming packets (`clusterProcessPacket`, 8.0.1, cluster_legacy.c:3069).
 
-use super::node::{BusLinkState, Health};
+use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{Packet, PacketBody};
 use super::{BusDirection, Cluster};
 use crate::valkey::{
-    BroadcastPolicy, BusKind, BusMessage, ClusterEvent, NodeId, StalePackets, Turn,
+    BroadcastPolicy, BusKind, BusMessage, ClusterEvent, EventLoopTurn, NodeId, StalePacketRule,
 };
 use rebound_engine::{Duration, Time};
 
@@ -15,7 +15,7 @@ impl Cluster {
         sender: NodeId,
         direction: BusDirection,
         message: BusMessage,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if direction == BusDirection::Out && self.node(sender).link.state != BusLinkState::Connected
         {
@@ -73,7 +73,7 @@ impl Cluster {
         direction: BusDirection,
         kind: BusKind,
         packet: &Packet,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         match kind {
             BusKind::Ping => self.send_ping(sender, direction, BusKind::Pong, turn),
@@ -95,7 +95,7 @@ impl Cluster {
     }
 
     /// Processes the header fields that apply to every packet type.
-    fn read_header(&mut self, sender: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
+    fn read_header(&mut self, sender: NodeId, packet: &Packet, turn: &mut EventLoopTurn<'_>) {
         self.current_epoch = self.current_epoch.max(packet.current_epoch);
         let node = self.node_mut(sender);
         node.data_received = turn.now;
@@ -109,7 +109,7 @@ impl Cluster {
     }
 
     /// Handles the reply to this node's PING, which clears `PFAIL` and may clear `FAIL`.
-    fn process_pong(&mut self, sender: NodeId, turn: &mut Turn<'_>) {
+    fn process_pong(&mut self, sender: NodeId, turn: &mut EventLoopTurn<'_>) {
         let node = self.node_mut(sender);
         // The first PONG answers the PING of a link that is new only in the model.
         if node.pong_received > Time::ZERO {
@@ -118,19 +118,19 @@ impl Cluster {
         node.pong_received = turn.now;
         node.ping_sent = None;
         match node.health {
-            Health::Reachable => {}
-            Health::PossiblyFailing => {
-                node.health = Health::Reachable;
+            NodeFailureFlag::Reachable => {}
+            NodeFailureFlag::PossiblyFailing => {
+                node.health = NodeFailureFlag::Reachable;
                 self.todo.save_config = true;
                 self.todo.update_state = true;
                 self.trace(ClusterEvent::Reachable { peer: sender }, turn);
             }
-            Health::Failing => self.clear_node_failure_if_needed(sender, turn),
+            NodeFailureFlag::Failing => self.clear_node_failure_if_needed(sender, turn),
         }
     }
 
     /// Processes the role, slots, epoch and gossip of a PING or PONG.
-    fn read_heartbeat(&mut self, sender: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
+    fn read_heartbeat(&mut self, sender: NodeId, packet: &Packet, turn: &mut EventLoopTurn<'_>) {
         let was_replica = !self.node(sender).is_primary();
         let node = self.node_mut(sender);
         node.meet_pending = false;
@@ -171,7 +171,7 @@ impl Cluster {
         sender: NodeId,
         primary: NodeId,
         packet: &Packet,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if self.node(sender).is_primary() {
             let same_shard = self.node(primary).shard == self.node(sender).shard;
@@ -192,32 +192,38 @@ impl Cluster {
     }
 
     /// Returns whether to drop a primary's announcement of its demotion as outdated
-    /// ([`StalePackets`]).
+    /// ([`StalePacketRule`]).
     fn is_stale(
         &self,
         sender: NodeId,
         primary: NodeId,
         packet: &Packet,
-        rule: StalePackets,
+        rule: StalePacketRule,
     ) -> bool {
         let later = |node: NodeId| self.node(node).config_epoch > packet.config_epoch;
         self.node(sender).is_primary()
             && self.node(primary).shard == self.node(sender).shard
             && match rule {
-                StalePackets::Believed => false,
-                StalePackets::DroppedByPrimary => later(primary),
-                StalePackets::DroppedByEither => later(primary) || later(sender),
+                StalePacketRule::Believed => false,
+                StalePacketRule::DroppedByPrimary => later(primary),
+                StalePacketRule::DroppedByEither => later(primary) || later(sender),
             }
     }
 
     /// Handles an old primary that now replicates another node of its shard. Since 8.0 (lines
     /// 3315–3334) the receiver accepts that node as the primary, with the packet's epoch. Slots
     /// move with the new primary's own claim or, since 9.0, with this packet.
-    fn primary_has_changed(&mut self, old: NodeId, new: NodeId, epoch: u64, turn: &mut Turn<'_>) {
+    fn primary_has_changed(
+        &mut self,
+        old: NodeId,
+        new: NodeId,
+        epoch: u64,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let rules = &turn.behaviour.cluster;
         let believed = match rules.stale_packets {
-            StalePackets::Believed => self.node(old).config_epoch <= epoch,
-            StalePackets::DroppedByPrimary | StalePackets::DroppedByEither => {
+            StalePacketRule::Believed => self.node(old).config_epoch <= epoch,
+            StalePacketRule::DroppedByPrimary | StalePacketRule::DroppedByEither => {
                 !self.node(new).is_primary()
             }
         };
@@ -232,7 +238,7 @@ impl Cluster {
     }
 
     /// Follows the primary's primary, because a cluster node must not replicate from a replica.
-    fn leave_sub_replica(&mut self, turn: &mut Turn<'_>) {
+    fn leave_sub_replica(&mut self, turn: &mut EventLoopTurn<'_>) {
         let Some(above) = self
             .myself()
             .replicaof
@@ -260,7 +266,12 @@ impl Cluster {
     }
 
     /// Sends an UPDATE if the sender claims slots that another node owns under a higher epoch.
-    fn send_update_if_stale(&mut self, sender: NodeId, packet: &Packet, turn: &mut Turn<'_>) {
+    fn send_update_if_stale(
+        &mut self,
+        sender: NodeId,
+        packet: &Packet,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         if let Some(owner) = self.later_owner(packet, turn) {
             self.send_update(sender, owner, turn);
         }

@@ -2,20 +2,22 @@
 //! cluster_legacy.c:4391; `clusterGetFailedPrimaryRank`, 8.1).
 
 use super::Cluster;
-use crate::valkey::{ClusterRules, Defect, ElectionDelay, NodeId, RandomSource, Turn};
+use crate::valkey::{
+    ClusterRules, ElectionDelay, EventLoopTurn, InjectedDefect, NodeId, RandomSource,
+};
 use rebound_engine::{DefaultChoice, Duration};
 
 /// The number of candidates that go before a replica.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Rank {
+pub(super) struct ReplicaRank {
     /// Replicas of the same primary.
     pub(super) replicas: u64,
     /// Other failed primaries, whose replicas go first.
     pub(super) primaries: u64,
 }
 
-impl Rank {
-    const BEST: Rank = Rank {
+impl ReplicaRank {
+    const BEST: ReplicaRank = ReplicaRank {
         replicas: 0,
         primaries: 0,
     };
@@ -24,7 +26,7 @@ impl Rank {
 /// The terms of an election's delay in milliseconds, as in `clusterHandleReplicaFailover`. The unit
 /// is fixed in 8.0.1, and follows the node timeout in 9.0.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct DelayTerms {
+pub(super) struct ElectionDelayTerms {
     unit: u64,
     /// The extra delay of a replica without data.
     empty: u64,
@@ -33,17 +35,17 @@ pub(super) struct DelayTerms {
 /// The fixed unit, which is also the upper limit of one that follows the node timeout.
 const HALF_A_SECOND: u64 = 500;
 
-impl DelayTerms {
+impl ElectionDelayTerms {
     /// Returns the terms for a version, or `None` if computing them crashes that version.
-    pub(super) fn new(rules: &ClusterRules, node_timeout: Duration) -> Option<DelayTerms> {
+    pub(super) fn new(rules: &ClusterRules, node_timeout: Duration) -> Option<ElectionDelayTerms> {
         match rules.election_delay {
-            ElectionDelay::HalfASecond => Some(DelayTerms {
+            ElectionDelay::HalfASecond => Some(ElectionDelayTerms {
                 unit: HALF_A_SECOND,
                 empty: 0,
             }),
             ElectionDelay::ByNodeTimeout { survives_zero } => {
                 let unit = (node_timeout.0 / 1_000_000 / 30).min(HALF_A_SECOND);
-                (unit > 0 || survives_zero).then_some(DelayTerms {
+                (unit > 0 || survives_zero).then_some(ElectionDelayTerms {
                     unit,
                     empty: HALF_A_SECOND,
                 })
@@ -68,7 +70,7 @@ impl DelayTerms {
         }
     }
 
-    pub(super) fn of(self, rank: Rank) -> Duration {
+    pub(super) fn of(self, rank: ReplicaRank) -> Duration {
         Duration::millis(self.unit * (2 * rank.replicas + rank.primaries))
     }
 
@@ -80,11 +82,11 @@ impl DelayTerms {
 
 impl Cluster {
     /// Returns the node's rank among the candidates.
-    pub(super) fn rank(&self, turn: &Turn<'_>) -> Rank {
-        if turn.has(Defect::RankIgnored) {
-            return Rank::BEST;
+    pub(super) fn rank(&self, turn: &EventLoopTurn<'_>) -> ReplicaRank {
+        if turn.has(InjectedDefect::RankIgnored) {
+            return ReplicaRank::BEST;
         }
-        Rank {
+        ReplicaRank {
             replicas: self.replica_rank(),
             primaries: if turn.behaviour.cluster.failed_primary_rank {
                 self.failed_primary_rank(turn)
@@ -114,7 +116,7 @@ impl Cluster {
 
     /// `clusterGetFailedPrimaryRank` counts the recently failed primaries that have slots, a
     /// replica and a smaller shard ID.
-    fn failed_primary_rank(&self, turn: &Turn<'_>) -> u64 {
+    fn failed_primary_rank(&self, turn: &EventLoopTurn<'_>) -> u64 {
         let config = &*turn.config;
         let factor = u64::from(config.cluster_replica_validity_factor);
         let max_age = config.cluster_node_timeout.times(factor);
@@ -136,10 +138,10 @@ impl Cluster {
 
     /// Returns whether this is the best replica (9.1): it has rank zero and data, and all siblings
     /// report that the primary has failed (`clusterAllReplicasThinkPrimaryIsFail`).
-    pub(super) fn is_best_ranked(&self, rank: Rank, rules: &ClusterRules) -> bool {
+    pub(super) fn is_best_ranked(&self, rank: ReplicaRank, rules: &ClusterRules) -> bool {
         rules.best_replica_at_once
             && self.manual.end.is_none()
-            && rank == Rank::BEST
+            && rank == ReplicaRank::BEST
             && self.server_view.replica_offset != 0
             && self.myself().primary_failed
             && self
@@ -154,11 +156,12 @@ mod tests {
 
     #[test]
     fn delays_are_those_of_the_version() {
-        let second = Rank {
+        let second = ReplicaRank {
             replicas: 1,
             primaries: 1,
         };
-        let wait = |rules: &ClusterRules, secs| DelayTerms::new(rules, Duration::secs(secs));
+        let wait =
+            |rules: &ClusterRules, secs| ElectionDelayTerms::new(rules, Duration::secs(secs));
         let of = |rules, secs| {
             let wait = wait(rules, secs).expect("no crash");
             [wait.unit(), wait.of(second), wait.without_data(0)].map(|part| part.0 / 1_000_000)
@@ -174,9 +177,9 @@ mod tests {
     #[test]
     fn a_tiny_node_timeout_kills_only_9_0() {
         let tiny = Duration::millis(29);
-        assert_eq!(DelayTerms::new(&ClusterRules::V9_0, tiny), None);
-        assert!(DelayTerms::new(&ClusterRules::V9_0, Duration::millis(30)).is_some());
-        assert!(DelayTerms::new(&ClusterRules::V9_1, tiny).is_some());
-        assert!(DelayTerms::new(&ClusterRules::V8_1, tiny).is_some());
+        assert_eq!(ElectionDelayTerms::new(&ClusterRules::V9_0, tiny), None);
+        assert!(ElectionDelayTerms::new(&ClusterRules::V9_0, Duration::millis(30)).is_some());
+        assert!(ElectionDelayTerms::new(&ClusterRules::V9_1, tiny).is_some());
+        assert!(ElectionDelayTerms::new(&ClusterRules::V8_1, tiny).is_some());
     }
 }

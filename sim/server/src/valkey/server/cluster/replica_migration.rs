@@ -2,8 +2,8 @@
 //! cluster_legacy.c:4694 and 4995).
 
 use super::Cluster;
-use super::node::Health;
-use crate::valkey::{ClusterHealth, NodeId, Turn};
+use super::node::NodeFailureFlag;
+use crate::valkey::{ClusterHealth, EventLoopTurn, NodeId};
 use rebound_engine::Duration;
 
 /// `CLUSTER_REPLICA_MIGRATION_DELAY`: the time for which a primary must have been orphaned.
@@ -73,7 +73,7 @@ impl Cluster {
     /// The last step of a replica's `clusterCron`. Among the replicas of the primaries that have
     /// the most, the one with the smallest ID migrates, if its primary has more than
     /// `cluster-migration-barrier` of them.
-    pub(super) fn handle_replica_migration(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn handle_replica_migration(&mut self, turn: &mut EventLoopTurn<'_>) {
         let Some(my_primary) = self.myself().replicaof else {
             return;
         };
@@ -93,7 +93,7 @@ impl Cluster {
         if !orphaned || own < most || self.state != ClusterHealth::Ok {
             return;
         }
-        let reachable = |node: &NodeId| self.node(*node).health == Health::Reachable;
+        let reachable = |node: &NodeId| self.node(*node).health == NodeFailureFlag::Reachable;
         let left = self.replicas(my_primary).filter(reachable).count();
         if left <= turn.config.cluster_migration_barrier as usize {
             return;
@@ -101,7 +101,7 @@ impl Cluster {
         self.choose_orphan(most, turn);
     }
 
-    fn choose_orphan(&mut self, most: usize, turn: &mut Turn<'_>) {
+    fn choose_orphan(&mut self, most: usize, turn: &mut EventLoopTurn<'_>) {
         let mut target = None;
         let mut candidate = self.me;
         for node in (0..self.nodes.len() as u16).map(NodeId) {

@@ -2,15 +2,16 @@
 //! `clusterRedirectBlockedClientIfNeeded`, 8.0.1, cluster.c:978–1290).
 
 use super::Cluster;
-use crate::valkey::server::client::Blocked;
+use crate::valkey::server::client::BlockingOperation;
 use crate::valkey::{
-    ClusterHealth, Command, CommandKind, ConnSlot, Defect, ErrorKind, Flags, Gate, GateVerdict,
-    HashSlot, NodeId, Redirect, RedirectKind, Reply, Request, Server, Tag, Turn, Value,
+    ClusterHealth, Command, CommandKind, ConnSlot, ErrorKind, EventLoopTurn, Flags, Gate,
+    GateVerdict, HashSlot, InjectedDefect, NodeId, Redirect, RedirectKind, Reply, Request,
+    RequestTag, Server, Value,
 };
 
 /// The node that serves a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Routing {
+enum CommandRouting {
     /// This node.
     Myself,
     /// Another node owns the slot: `-MOVED`.
@@ -38,7 +39,7 @@ impl Server {
         slot: ConnSlot,
         request: Request,
         flags: Flags,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> bool {
         let Some(cluster) = &self.cluster else {
             return false;
@@ -46,11 +47,11 @@ impl Server {
         let routing = self.get_node_by_query(cluster, slot, request.command, flags, turn);
         let gate = Gate::ClusterRedirect;
         let verdict = match routing {
-            Routing::Myself => return false,
-            Routing::Moved(_, node) | Routing::Ask(_, node) => {
+            CommandRouting::Myself => return false,
+            CommandRouting::Moved(_, node) | CommandRouting::Ask(_, node) => {
                 GateVerdict::Redirected(gate, turn.endpoint(node))
             }
-            Routing::Nobody(error) => GateVerdict::Rejected(gate, error),
+            CommandRouting::Nobody(error) => GateVerdict::Rejected(gate, error),
         };
         let kind = request.command.kind();
         self.trace_gate(slot, request.tag, kind, verdict, turn);
@@ -71,16 +72,16 @@ impl Server {
         slot: ConnSlot,
         command: Command,
         flags: Flags,
-        turn: &Turn<'_>,
-    ) -> Routing {
+        turn: &EventLoopTurn<'_>,
+    ) -> CommandRouting {
         let client = &self.clients[slot.0 as usize];
-        let alone = [(Tag::own(0), command)];
+        let alone = [(RequestTag::own(0), command)];
         let commands = if command.kind() != CommandKind::Exec {
             alone.as_slice()
         } else if client.in_multi {
             client.queue.as_slice()
         } else {
-            return Routing::Myself;
+            return CommandRouting::Myself;
         };
         let mut found: Option<(HashSlot, NodeId, u32)> = None;
         let (mut migrating, mut importing) = (None, false);
@@ -90,12 +91,12 @@ impl Server {
                 let of = HashSlot::of_key(key, cluster.spec.keys_per_tag);
                 if let Some((slot, _, first)) = found {
                     if of != slot {
-                        return Routing::Nobody(ErrorKind::CrossSlot);
+                        return CommandRouting::Nobody(ErrorKind::CrossSlot);
                     }
                     keys.different |= key != first;
                 } else {
                     let Some(owner) = cluster.owners.of(of) else {
-                        return Routing::Nobody(ErrorKind::ClusterDownUnbound);
+                        return CommandRouting::Nobody(ErrorKind::ClusterDownUnbound);
                     };
                     found = Some((of, owner, key));
                     if cluster.myself().is_primary() || client.readonly {
@@ -116,74 +117,74 @@ impl Server {
             }
         }
         let Some((hash_slot, owner, _)) = found else {
-            return Routing::Myself;
+            return CommandRouting::Myself;
         };
-        if cluster.state != ClusterHealth::Ok && !turn.has(Defect::DownClusterServes) {
+        if cluster.state != ClusterHealth::Ok && !turn.has(InjectedDefect::DownClusterServes) {
             if !turn.config.cluster_allow_reads_when_down {
-                return Routing::Nobody(ErrorKind::ClusterDown);
+                return CommandRouting::Nobody(ErrorKind::ClusterDown);
             }
             if flags.any(Flags::WRITE) {
-                return Routing::Nobody(ErrorKind::ClusterDownReadOnly);
+                return CommandRouting::Nobody(ErrorKind::ClusterDownReadOnly);
             }
         }
         if let Some(target) = migrating
             && keys.missing
-            && !turn.has(Defect::AskUnsaid)
+            && !turn.has(InjectedDefect::AskUnsaid)
         {
             return if keys.existing && turn.behaviour.redis.half_moved_waits {
-                Routing::Nobody(ErrorKind::TryAgain)
+                CommandRouting::Nobody(ErrorKind::TryAgain)
             } else {
-                Routing::Ask(hash_slot, target)
+                CommandRouting::Ask(hash_slot, target)
             };
         }
         if importing && client.asking {
             return if keys.different && keys.missing {
-                Routing::Nobody(ErrorKind::TryAgain)
+                CommandRouting::Nobody(ErrorKind::TryAgain)
             } else {
-                Routing::Myself
+                CommandRouting::Myself
             };
         }
         let replica = !cluster.myself().is_primary();
-        let served = client.readonly && !turn.has(Defect::ReadersRedirected);
+        let served = client.readonly && !turn.has(InjectedDefect::ReadersRedirected);
         let reads_here =
             served && !flags.any(Flags::WRITE) && replica && cluster.my_primary() == owner;
         if owner == cluster.me || reads_here {
-            Routing::Myself
-        } else if turn.has(Defect::MovedToFirstOwner) {
-            Routing::Moved(hash_slot, cluster.node(owner).shard)
+            CommandRouting::Myself
+        } else if turn.has(InjectedDefect::MovedToFirstOwner) {
+            CommandRouting::Moved(hash_slot, cluster.node(owner).shard)
         } else {
-            Routing::Moved(hash_slot, owner)
+            CommandRouting::Moved(hash_slot, owner)
         }
     }
 
     /// Returns the reply of `clusterRedirectClient`, or `None` if this node serves the command.
-    fn redirection(&self, routing: Routing, turn: &Turn<'_>) -> Option<Reply> {
+    fn redirection(&self, routing: CommandRouting, turn: &EventLoopTurn<'_>) -> Option<Reply> {
         let redirect = |kind, node| {
             let redirect = Redirect::new(kind, turn.endpoint(node), self.replication_status());
             Some(Reply::Redirect(redirect))
         };
         match routing {
-            Routing::Myself => None,
-            Routing::Moved(slot, node) => redirect(RedirectKind::Moved(slot), node),
-            Routing::Ask(slot, node) => redirect(RedirectKind::Ask(slot), node),
-            Routing::Nobody(error) => Some(Reply::Error(error)),
+            CommandRouting::Myself => None,
+            CommandRouting::Moved(slot, node) => redirect(RedirectKind::Moved(slot), node),
+            CommandRouting::Ask(slot, node) => redirect(RedirectKind::Ask(slot), node),
+            CommandRouting::Nobody(error) => Some(Reply::Error(error)),
         }
     }
 
     /// Routes a client that is blocked on `key` (`clusterRedirectBlockedClientIfNeeded`, 8.0.1,
     /// cluster.c:1228).
-    fn route_blocked(&self, cluster: &Cluster, key: u32) -> Routing {
+    fn route_blocked(&self, cluster: &Cluster, key: u32) -> CommandRouting {
         if cluster.state != ClusterHealth::Ok {
-            return Routing::Nobody(ErrorKind::ClusterDown);
+            return CommandRouting::Nobody(ErrorKind::ClusterDown);
         }
         let slot = HashSlot::of_key(key, cluster.spec.keys_per_tag);
         let owner = cluster.owners.of(slot);
         if owner == Some(cluster.me) || cluster.importing_from(slot).is_some() {
-            return Routing::Myself;
+            return CommandRouting::Myself;
         }
         match owner {
-            Some(owner) => Routing::Moved(slot, owner),
-            None => Routing::Nobody(ErrorKind::ClusterDownUnbound),
+            Some(owner) => CommandRouting::Moved(slot, owner),
+            None => CommandRouting::Nobody(ErrorKind::ClusterDownUnbound),
         }
     }
 
@@ -192,24 +193,29 @@ impl Server {
     pub(in crate::valkey::server) fn redirect_blocked_client_if_needed(
         &mut self,
         slot: ConnSlot,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let client = &self.clients[slot.0 as usize];
         let (tag, key, reads) = match client.blocked {
-            Blocked::List { tag, key, .. } => (tag, key, false),
-            Blocked::Stream { tag, key, .. } => (tag, key, true),
-            Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) | Blocked::Wait { .. } => {
+            BlockingOperation::List { tag, key, .. } => (tag, key, false),
+            BlockingOperation::Stream { tag, key, .. } => (tag, key, true),
+            BlockingOperation::No
+            | BlockingOperation::Postponed(_)
+            | BlockingOperation::Released(_)
+            | BlockingOperation::Wait { .. } => {
                 return;
             }
         };
         let Some(cluster) = &self.cluster else { return };
         let here = reads && client.readonly && !cluster.myself().is_primary();
         let routing = match self.route_blocked(cluster, key) {
-            Routing::Moved(_, owner) if here && owner == cluster.my_primary() => Routing::Myself,
-            routing @ (Routing::Myself
-            | Routing::Moved(..)
-            | Routing::Ask(..)
-            | Routing::Nobody(_)) => routing,
+            CommandRouting::Moved(_, owner) if here && owner == cluster.my_primary() => {
+                CommandRouting::Myself
+            }
+            routing @ (CommandRouting::Myself
+            | CommandRouting::Moved(..)
+            | CommandRouting::Ask(..)
+            | CommandRouting::Nobody(_)) => routing,
         };
         if let Some(reply) = self.redirection(routing, turn) {
             self.unblock(slot, tag, reply, turn);

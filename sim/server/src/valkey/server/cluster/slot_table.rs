@@ -1,7 +1,7 @@
 //! The slot table: `slots` of `clusterState`, which also stands for each node's slot bitmap.
 
 use super::Cluster;
-use super::packet::{Packets, SlotsId};
+use super::packet::{ClusterBusPackets, SlotBitmapId};
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{HASH_SLOTS, HashSlot, NodeId, SlotRange};
 
@@ -197,7 +197,11 @@ impl Cluster {
     }
 
     /// Returns the ID of a node's slot bitmap, for use in packets.
-    pub(super) fn slots_id(&mut self, node: NodeId, packets: &mut Packets) -> SlotsId {
+    pub(super) fn slots_id(
+        &mut self,
+        node: NodeId,
+        packets: &mut ClusterBusPackets,
+    ) -> SlotBitmapId {
         if let Some(id) = self.node(node).slots_id {
             return id;
         }

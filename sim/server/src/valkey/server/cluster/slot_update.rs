@@ -1,11 +1,12 @@
 //! Changes of slot ownership and of primary (`clusterUpdateSlotsConfigWith`, `clusterSetPrimary`,
 //! 8.0.1, cluster_legacy.c).
 
-use super::packet::SlotsId;
+use super::packet::SlotBitmapId;
 use super::slot_table::{SlotAssignment, set_partner};
 use super::{Cluster, ServerAction};
 use crate::valkey::{
-    BroadcastPolicy, ClusterEvent, Defect, HASH_SLOTS, HashSlot, NodeId, SlotRange, Turn,
+    BroadcastPolicy, ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId,
+    SlotRange,
 };
 
 impl Cluster {
@@ -14,8 +15,8 @@ impl Cluster {
         &mut self,
         about: NodeId,
         epoch: u64,
-        slots: SlotsId,
-        turn: &mut Turn<'_>,
+        slots: SlotBitmapId,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if !self.knows(about) || self.node(about).config_epoch >= epoch {
             return;
@@ -38,8 +39,8 @@ impl Cluster {
         &mut self,
         sender: NodeId,
         epoch: u64,
-        slots: SlotsId,
-        turn: &mut Turn<'_>,
+        slots: SlotBitmapId,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if sender == self.me {
             return;
@@ -65,7 +66,7 @@ impl Cluster {
                     continue;
                 }
                 let outbid = self.node(node).config_epoch < epoch;
-                if claims && !outbid && !turn.has(Defect::OlderClaimWins) {
+                if claims && !outbid && !turn.has(InjectedDefect::OlderClaimWins) {
                     continue;
                 }
                 if node == self.me {
@@ -119,7 +120,7 @@ impl Cluster {
     }
 
     /// Moves all slots of `from` to `to`, including their migration states (PR 2301).
-    pub(super) fn move_slots(&mut self, from: NodeId, to: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn move_slots(&mut self, from: NodeId, to: NodeId, turn: &mut EventLoopTurn<'_>) {
         let slots: Vec<_> = self.owners.ranges_of(from).collect();
         let partners = self.migrating.iter_mut().chain(&mut self.importing);
         for (_, partner) in partners.filter(|(_, partner)| *partner == from) {
@@ -131,7 +132,12 @@ impl Cluster {
     }
 
     /// Assigns slots to `to`, regardless of their current owner.
-    pub(super) fn give_slots(&mut self, slots: &[SlotRange], to: NodeId, turn: &mut Turn<'_>) {
+    pub(super) fn give_slots(
+        &mut self,
+        slots: &[SlotRange],
+        to: NodeId,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         for slots in slots {
             self.del_slots(*slots);
             self.add_slots(to, *slots);
@@ -154,7 +160,7 @@ impl Cluster {
         slots: SlotRange,
         sender: NodeId,
         epoch: u64,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let slot = slots.first;
         if self.owners.of(slot) == Some(sender) {
@@ -201,7 +207,7 @@ impl Cluster {
         primary: NodeId,
         close_slots: bool,
         full_sync: bool,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         debug_assert!(primary != self.me && self.myself().slots == 0);
         if close_slots {

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use super::election::Election;
 use super::manual_failover::ManualFailover;
 use super::membership::PeerStatus;
-use super::node::{ClusterNode, Health};
+use super::node::{ClusterNode, NodeFailureFlag};
 use super::slot_table::SlotTable;
-use super::{Cluster, ServerView, Todo};
+use super::{Cluster, ClusterTodoFlags, ServerView};
 use crate::valkey::server::boot::INITIAL_OFFSET;
-use crate::valkey::{ClusterHealth, HashSlot, NodeId, SlotRange, StartMode, Turn};
+use crate::valkey::{ClusterHealth, EventLoopTurn, HashSlot, NodeId, SlotRange, StartMode};
 use rebound_engine::{DefaultChoice, Duration};
 
 /// The initial state of a cluster, as if `valkey-cli --cluster create` had just formed it.
@@ -36,7 +36,7 @@ struct NodesConfLine {
     known: bool,
     replicaof: Option<NodeId>,
     shard: NodeId,
-    health: Health,
+    health: NodeFailureFlag,
     config_epoch: u64,
     /// A PING was outstanding.
     pinged: bool,
@@ -68,7 +68,7 @@ impl Cluster {
             size: 0,
             election: Election::default(),
             manual: ManualFailover::default(),
-            todo: Todo::default(),
+            todo: ClusterTodoFlags::default(),
             written: false,
             awake: false,
             announces: false,
@@ -176,7 +176,7 @@ impl Cluster {
         } = self;
         *election = Election::default();
         *manual = ManualFailover::default();
-        *todo = Todo::default();
+        *todo = ClusterTodoFlags::default();
         *written = false;
         *awake = false;
         *announces = false;
@@ -199,7 +199,7 @@ impl Cluster {
     pub(in crate::valkey::server) fn boot(
         &mut self,
         start: StartMode,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<NodeId> {
         let now = turn.now;
         let loaded = start == StartMode::Now || self.spec.loaded;
@@ -235,7 +235,7 @@ impl Cluster {
 
     /// Randomises the age of each peer's last PONG, for a cluster that was running before time
     /// zero. A node pings one peer each second, and any that is silent for half the node timeout.
-    fn randomize_ping_ages(&mut self, turn: &mut Turn<'_>) {
+    fn randomize_ping_ages(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.iteration = turn.chance.below("cron", 10, DefaultChoice::Always(0));
         let half = turn.config.cluster_node_timeout.0 / 2;
         let round = Duration::secs(self.nodes.len() as u64 - 1).0;
@@ -249,7 +249,7 @@ impl Cluster {
 
     /// `clusterLoadConfig`. Timestamps are not restored, only whether they were set. Replicas have
     /// no epoch of their own (redis PR 10798).
-    fn load_config(&mut self, loaded: bool, turn: &Turn<'_>) {
+    fn load_config(&mut self, loaded: bool, turn: &EventLoopTurn<'_>) {
         let (now, rules) = (turn.now, &turn.behaviour.cluster);
         self.owners.clone_from(&self.disk.owners);
         self.migrating.clone_from(&self.disk.migrating);

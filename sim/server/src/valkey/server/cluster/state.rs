@@ -1,8 +1,8 @@
 //! Computation of `cluster_state` (`clusterUpdateState`, 8.0.1, cluster_legacy.c).
 
 use super::Cluster;
-use super::node::Health;
-use crate::valkey::{ClusterEvent, ClusterHealth, Turn};
+use super::node::NodeFailureFlag;
+use crate::valkey::{ClusterEvent, ClusterHealth, EventLoopTurn};
 use rebound_engine::Duration;
 
 /// `CLUSTER_WRITABLE_DELAY`: a restarted primary waits this long, so that it can learn that it has
@@ -15,7 +15,7 @@ const MAX_REJOIN_DELAY: Duration = Duration::millis(5_000);
 
 impl Cluster {
     /// Checks whether every slot is served and a majority of the primaries can be reached.
-    pub(super) fn update_state(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn update_state(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.todo.update_state = false;
         let now = turn.now;
         let primary = self.myself().is_primary();
@@ -34,7 +34,7 @@ impl Cluster {
         let voters = self.nodes.iter().filter(|node| node.votes());
         self.size = voters.clone().count() as u32;
         let reachable = voters
-            .filter(|node| node.health == Health::Reachable)
+            .filter(|node| node.health == NodeFailureFlag::Reachable)
             .count() as u32;
         if reachable < self.quorum() {
             state = ClusterHealth::InMinority;

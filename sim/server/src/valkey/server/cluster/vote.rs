@@ -4,7 +4,9 @@
 use super::packet::{Packet, PacketBody};
 use super::slot_table::SlotAssignment;
 use super::{BusDirection, Cluster};
-use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, Defect, NodeId, Turn, VoteRefusal};
+use crate::valkey::{
+    BusKind, ClusterEvent, ClusterHealth, EventLoopTurn, InjectedDefect, NodeId, VoteRefusal,
+};
 
 impl Cluster {
     /// Handles a replica's vote request.
@@ -12,7 +14,7 @@ impl Cluster {
         &mut self,
         sender: NodeId,
         request: &Packet,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         if !self.myself().votes() {
             return;
@@ -44,7 +46,7 @@ impl Cluster {
         sender: NodeId,
         request: &Packet,
         why: VoteRefusal,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let rules = &turn.behaviour.cluster;
         if why == VoteRefusal::OldSlots
@@ -62,12 +64,12 @@ impl Cluster {
 
     /// Returns whether the node has just restarted and has not seen the cluster up since
     /// (`safe_to_join`, PR 1032).
-    fn has_just_started(&self, turn: &Turn<'_>) -> bool {
+    fn has_just_started(&self, turn: &EventLoopTurn<'_>) -> bool {
         self.state != ClusterHealth::Ok && self.writable_from.is_none_or(|from| turn.now < from)
     }
 
     /// Returns a node that owns one of the packet's slots under a later epoch.
-    pub(super) fn later_owner(&self, packet: &Packet, turn: &Turn<'_>) -> Option<NodeId> {
+    pub(super) fn later_owner(&self, packet: &Packet, turn: &EventLoopTurn<'_>) -> Option<NodeId> {
         let claimed = turn.packets.slots(packet.slots).ranges();
         let mut owners = claimed.flat_map(|slots| self.owners.claims_within(slots));
         owners.find_map(|(_, owner)| {
@@ -78,15 +80,20 @@ impl Cluster {
     }
 
     /// Returns the reason to refuse a vote, with the checks in Valkey's order.
-    fn refusal(&self, sender: NodeId, request: &Packet, turn: &Turn<'_>) -> Option<VoteRefusal> {
+    fn refusal(
+        &self,
+        sender: NodeId,
+        request: &Packet,
+        turn: &EventLoopTurn<'_>,
+    ) -> Option<VoteRefusal> {
         let rules = &turn.behaviour.cluster;
         if !rules.restarted_votes && self.has_just_started(turn) {
             return Some(VoteRefusal::JustStarted);
         }
-        if request.current_epoch < self.current_epoch && !turn.has(Defect::OldEpochVoted) {
+        if request.current_epoch < self.current_epoch && !turn.has(InjectedDefect::OldEpochVoted) {
             return Some(VoteRefusal::OldEpoch);
         }
-        if self.last_vote_epoch == self.current_epoch && !turn.has(Defect::SecondVote) {
+        if self.last_vote_epoch == self.current_epoch && !turn.has(InjectedDefect::SecondVote) {
             return Some(VoteRefusal::AlreadyVoted);
         }
         let Some(primary) = self.node(sender).replicaof else {

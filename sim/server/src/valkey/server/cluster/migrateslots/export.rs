@@ -1,15 +1,15 @@
 //! The source's side of a slot migration, from `CLUSTER MIGRATESLOTS` until it learns that the
 //! target owns the slots.
 
-use super::{JobOwner, JobSide, MigrationJob};
+use super::{MigratingSlotsOwner, MigrationJob, MigrationJobSide};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::server::cluster::manual_failover;
 use crate::valkey::server::execute::stream_bytes;
 use crate::valkey::server::replicas::{Replica, ReplicaState};
 use crate::valkey::{
-    AddressBook, Command, Effect, ErrorKind, ErrorWording, Input, LinkNo, Message,
-    MigrationFailure, MigrationStep, NodeId, ReplOp, Reply, Request, Server, SlotRange, SnapshotId,
-    SyncSlots, Turn,
+    AddressBook, Command, Effect, ErrorKind, ErrorWording, EventLoopTurn, Input, Message,
+    MigrationFailure, MigrationStep, NodeId, PrimaryLinkId, ReplOp, Reply, Request, Server,
+    SlotRange, SnapshotId, SyncSlots,
 };
 use rebound_engine::{Duration, Time};
 
@@ -36,7 +36,7 @@ enum ExportState {
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct ExportJob {
-    pub(super) link: LinkNo,
+    pub(super) link: PrimaryLinkId,
     state: ExportState,
     /// `mf_end`
     paused_until: Option<Time>,
@@ -93,7 +93,7 @@ impl ExportJob {
         }
     }
 
-    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut Turn<'_>) {
+    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut EventLoopTurn<'_>) {
         let message = Message::own(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::LinkSend(self.link, message));
     }
@@ -114,13 +114,13 @@ impl ExportJob {
         }
     }
 
-    fn flush(&mut self, turn: &mut Turn<'_>) {
+    fn flush(&mut self, turn: &mut EventLoopTurn<'_>) {
         for op in std::mem::take(&mut self.unsent) {
             self.send(SyncSlots::Write(op), turn);
         }
     }
 
-    pub(super) fn close(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn close(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.paused_until = None;
         if !self.is_disconnected {
             turn.effects.push(Effect::LinkClose(self.link));
@@ -134,7 +134,7 @@ impl Server {
         &mut self,
         slots: SlotRange,
         target: NodeId,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let unknown = match turn.behaviour.wording {
             ErrorWording::V6_2 => ErrorKind::UnknownMigrateSlotsOrArity,
@@ -148,8 +148,9 @@ impl Server {
         let Some(cluster) = &self.cluster else {
             return Reply::Error(ErrorKind::ClusterDisabled);
         };
-        let exports =
-            |job: &MigrationJob| matches!(job.end, JobSide::Export(_)) && job.slots.overlaps(slots);
+        let exports = |job: &MigrationJob| {
+            matches!(job.end, MigrationJobSide::Export(_)) && job.slots.overlaps(slots)
+        };
         let error = if let Some(error) = cluster.refuses_migration() {
             Some(error)
         } else if (cluster.owners.within(slots)).any(|(_, owner)| owner.is_none()) {
@@ -174,7 +175,7 @@ impl Server {
             slots,
             peer: target,
             heard_at: turn.now,
-            end: JobSide::Export(ExportJob {
+            end: MigrationJobSide::Export(ExportJob {
                 link,
                 state: ExportState::Connecting,
                 paused_until: None,
@@ -192,7 +193,11 @@ impl Server {
     }
 
     /// Handles an event on the connection to a target.
-    pub(in crate::valkey::server) fn export_input(&mut self, input: Input, turn: &mut Turn<'_>) {
+    pub(in crate::valkey::server) fn export_input(
+        &mut self,
+        input: Input,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let (Input::LinkConnected(link)
         | Input::LinkFailed(link, _)
         | Input::LinkMessage(link, _)
@@ -201,7 +206,7 @@ impl Server {
             return;
         };
         self.with_jobs(turn, |server, job, turn| {
-            let JobSide::Export(export) = &mut job.end else {
+            let MigrationJobSide::Export(export) = &mut job.end else {
                 return Ok(());
             };
             if export.link != link {
@@ -238,7 +243,7 @@ impl Server {
         });
     }
 
-    fn establish(&self, slots: SlotRange, export: &mut ExportJob, turn: &mut Turn<'_>) {
+    fn establish(&self, slots: SlotRange, export: &mut ExportJob, turn: &mut EventLoopTurn<'_>) {
         export.state = ExportState::ReadEstablishResponse;
         let source = self.node;
         export.send(SyncSlots::Establish { source, slots }, turn);
@@ -249,9 +254,9 @@ impl Server {
         &mut self,
         job: &mut MigrationJob,
         message: Message,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Result<(), MigrationStep> {
-        let JobSide::Export(export) = &mut job.end else {
+        let MigrationJobSide::Export(export) = &mut job.end else {
             return Ok(());
         };
         let subcommand = match message {
@@ -301,8 +306,8 @@ impl Server {
     }
 
     /// `slotExportTryDoPause`
-    fn try_to_pause(&mut self, job: &mut MigrationJob, turn: &mut Turn<'_>) {
-        let JobSide::Export(export) = &mut job.end else {
+    fn try_to_pause(&mut self, job: &mut MigrationJob, turn: &mut EventLoopTurn<'_>) {
+        let MigrationJobSide::Export(export) = &mut job.end else {
             return;
         };
         let unsent: u64 = export.unsent.iter().map(|op| stream_bytes(*op)).sum();
@@ -319,7 +324,7 @@ impl Server {
     }
 
     /// `isSlotExportPauseTimedOut`
-    fn pause_is_over(&self, export: &ExportJob, turn: &Turn<'_>) -> bool {
+    fn pause_is_over(&self, export: &ExportJob, turn: &EventLoopTurn<'_>) -> bool {
         export.paused_until.is_none_or(|until| until < turn.now)
             || !self
                 .pause
@@ -334,8 +339,8 @@ impl Server {
 
     /// The steps that wait for `clusterCron`: starting the snapshot once no other child process
     /// runs, reaping its child, and retrying the pause.
-    pub(super) fn export_cron(&mut self, job: &mut MigrationJob, turn: &mut Turn<'_>) {
-        let JobSide::Export(export) = &mut job.end else {
+    pub(super) fn export_cron(&mut self, job: &mut MigrationJob, turn: &mut EventLoopTurn<'_>) {
+        let MigrationJobSide::Export(export) = &mut job.end else {
             return;
         };
         if export.state == ExportState::WaitingToSnapshot && !self.has_child() {
@@ -354,16 +359,18 @@ impl Server {
     pub(super) fn proceed_with_export(
         &mut self,
         job: &mut MigrationJob,
-        owner: JobOwner,
-        turn: &mut Turn<'_>,
+        owner: MigratingSlotsOwner,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Result<(), MigrationStep> {
-        let JobSide::Export(export) = &mut job.end else {
+        let MigrationJobSide::Export(export) = &mut job.end else {
             return Ok(());
         };
         match owner {
-            JobOwner::Me => {}
-            JobOwner::Peer => return Err(MigrationStep::Succeeds),
-            JobOwner::Other => return Err(MigrationStep::Fails(MigrationFailure::OwnerChanged)),
+            MigratingSlotsOwner::Me => {}
+            MigratingSlotsOwner::Peer => return Err(MigrationStep::Succeeds),
+            MigratingSlotsOwner::Other => {
+                return Err(MigrationStep::Fails(MigrationFailure::OwnerChanged));
+            }
         }
         match export.state {
             ExportState::Snapshotting { until, snapshot } if until <= turn.now => {

@@ -1,13 +1,13 @@
 //! The target's side of a slot migration, from `CLUSTER SYNCSLOTS ESTABLISH` until it owns the
 //! slots or has deleted the imported keys.
 
-use super::{JobOwner, JobSide, MigrationJob};
+use super::{MigratingSlotsOwner, MigrationJob, MigrationJobSide};
 use crate::valkey::server::cluster::Cluster;
-use crate::valkey::server::cluster::ping::Audience;
+use crate::valkey::server::cluster::ping::PongRecipients;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    ClusterEvent, Command, ConnSlot, Effect, ErrorKind, HashSlot, Message, MigrationFailure,
-    MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots, Turn,
+    ClusterEvent, Command, ConnSlot, Effect, ErrorKind, EventLoopTurn, HashSlot, Message,
+    MigrationFailure, MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots,
 };
 
 /// `SLOT_IMPORT_…`
@@ -31,7 +31,7 @@ impl ImportJob {
         self.state != ImportState::WaitAck
     }
 
-    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut Turn<'_>) {
+    pub(super) fn send(&self, subcommand: SyncSlots, turn: &mut EventLoopTurn<'_>) {
         let message = Message::own(Command::ClusterSyncSlots(subcommand));
         turn.effects.push(Effect::Send(self.conn, message));
     }
@@ -44,18 +44,18 @@ impl Server {
         &mut self,
         conn: ConnSlot,
         subcommand: SyncSlots,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
         if let SyncSlots::Establish { source, slots } = subcommand {
             return Some(self.establish_import(conn, source, slots, turn));
         }
         self.with_jobs(turn, |server, job, turn| match &job.end {
-            JobSide::Import(import) if import.conn == conn => {
+            MigrationJobSide::Import(import) if import.conn == conn => {
                 job.heard_at = turn.now;
                 server.process_source_command(job, subcommand, turn);
                 Ok(())
             }
-            JobSide::Import(_) | JobSide::Export(_) => Ok(()),
+            MigrationJobSide::Import(_) | MigrationJobSide::Export(_) => Ok(()),
         });
         None
     }
@@ -66,7 +66,7 @@ impl Server {
         conn: ConnSlot,
         source: NodeId,
         slots: SlotRange,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         if let Some(error) = self.lacks_slot_migration(ErrorKind::UnknownMigrateSlots, turn) {
             return Reply::Error(error);
@@ -74,8 +74,9 @@ impl Server {
         let Some(cluster) = &mut self.cluster else {
             return Reply::Error(ErrorKind::ClusterDisabled);
         };
-        let imports =
-            |job: &MigrationJob| matches!(job.end, JobSide::Import(_)) && job.slots.overlaps(slots);
+        let imports = |job: &MigrationJob| {
+            matches!(job.end, MigrationJobSide::Import(_)) && job.slots.overlaps(slots)
+        };
         if let Some(error) = cluster.refuses_migration() {
             return Reply::Error(error);
         }
@@ -89,7 +90,7 @@ impl Server {
             slots,
             peer: source,
             heard_at: turn.now,
-            end: JobSide::Import(ImportJob {
+            end: MigrationJobSide::Import(ImportJob {
                 conn,
                 state: ImportState::WaitAck,
             }),
@@ -104,9 +105,9 @@ impl Server {
         &mut self,
         job: &mut MigrationJob,
         subcommand: SyncSlots,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
-        let JobSide::Import(import) = &mut job.end else {
+        let MigrationJobSide::Import(import) = &mut job.end else {
             return;
         };
         match (subcommand, import.state) {
@@ -129,13 +130,13 @@ impl Server {
     }
 
     /// Applies an import operation and propagates it to the replicas.
-    fn import_op(&mut self, op: ReplOp, turn: &Turn<'_>) {
+    fn import_op(&mut self, op: ReplOp, turn: &EventLoopTurn<'_>) {
         self.apply_import(op, turn);
         self.propagate(op);
     }
 
     /// Applies an import operation locally, on the target or on one of its replicas.
-    pub(in crate::valkey::server) fn apply_import(&mut self, op: ReplOp, turn: &Turn<'_>) {
+    pub(in crate::valkey::server) fn apply_import(&mut self, op: ReplOp, turn: &EventLoopTurn<'_>) {
         if let (ReplOp::Import(snapshot, slots), Some(cluster)) = (op, &self.cluster) {
             let keys_per_tag = cluster.spec.keys_per_tag;
             let is_selected = |key| slots.contains(HashSlot::of_key(key, keys_per_tag));
@@ -149,34 +150,34 @@ impl Server {
     pub(super) fn proceed_with_import(
         &mut self,
         job: &mut MigrationJob,
-        owner: JobOwner,
-        turn: &mut Turn<'_>,
+        owner: MigratingSlotsOwner,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Result<(), MigrationStep> {
-        let JobSide::Import(import) = &job.end else {
+        let MigrationJobSide::Import(import) = &job.end else {
             return Ok(());
         };
         if self.primary.is_some() {
             return Err(MigrationStep::Fails(MigrationFailure::Demoted));
         }
         match (owner, import.state) {
-            (JobOwner::Me | JobOwner::Other, _) => {
+            (MigratingSlotsOwner::Me | MigratingSlotsOwner::Other, _) => {
                 Err(MigrationStep::Fails(MigrationFailure::OwnerChanged))
             }
-            (JobOwner::Peer, ImportState::FailoverGranted) => {
+            (MigratingSlotsOwner::Peer, ImportState::FailoverGranted) => {
                 self.with_cluster(turn, |cluster, turn| cluster.take_slots(job.slots, turn));
                 Err(MigrationStep::Succeeds)
             }
-            (JobOwner::Peer, _) => Ok(()),
+            (MigratingSlotsOwner::Peer, _) => Ok(()),
         }
     }
 
     /// Cleans up finished imports: deletes the keys of slots that this node does not own, and
     /// notifies the replicas (`delKeysNotOwnedByMyself`, `propagateSyncSlotsFinish`).
-    pub(super) fn clean_up_imports(&mut self, turn: &Turn<'_>) {
+    pub(super) fn clean_up_imports(&mut self, turn: &EventLoopTurn<'_>) {
         let Some(cluster) = &self.cluster else { return };
         let runs = |slots: &SlotRange| {
             let mut jobs = cluster.jobs.iter();
-            jobs.any(|job| matches!(job.end, JobSide::Import(_)) && job.slots == *slots)
+            jobs.any(|job| matches!(job.end, MigrationJobSide::Import(_)) && job.slots == *slots)
         };
         let importing = self.data.importing().iter().copied();
         let over: Vec<SlotRange> = importing.filter(|slots| !runs(slots)).collect();
@@ -198,13 +199,13 @@ impl Cluster {
     pub(in crate::valkey::server::cluster) fn trace_undone_migrations(
         &mut self,
         taker: NodeId,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) {
         let mut migrated = std::mem::take(&mut self.migrated);
         migrated.retain(|slots| {
             let is_lost = slots.iter().any(|slot| self.scratch.contains(slot));
             let gives = |job: &MigrationJob| {
-                matches!(job.end, JobSide::Export(_)) && job.slots.overlaps(*slots)
+                matches!(job.end, MigrationJobSide::Export(_)) && job.slots.overlaps(*slots)
             };
             if is_lost && !self.jobs.iter().any(gives) {
                 let (slots, peer, step) = (*slots, taker, MigrationStep::Undone);
@@ -218,14 +219,14 @@ impl Cluster {
     /// `performSlotImportJobFailover`: the node bumps its epoch and takes the slots. The broadcast
     /// waits for the next `clusterBeforeSleep`, which on an idle node follows the next cron
     /// (measured with 9.1.2: 77 and 107 ms later).
-    fn take_slots(&mut self, slots: SlotRange, turn: &mut Turn<'_>) {
+    fn take_slots(&mut self, slots: SlotRange, turn: &mut EventLoopTurn<'_>) {
         self.bump_config_epoch(turn);
         self.give_slots(&[slots], self.me, turn);
         self.migrated.push(slots);
         self.update_state(turn);
         self.todo.save_config = true;
         if turn.behaviour.cluster.slots_told_at_once {
-            self.broadcast_pong(Audience::All, turn);
+            self.broadcast_pong(PongRecipients::All, turn);
         } else {
             self.todo.broadcast = true;
         }

@@ -10,8 +10,8 @@ mod import;
 use super::Cluster;
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    ClusterEvent, ConnSlot, ErrorKind, ErrorWording, HashSlot, MigrationFailure, MigrationStep,
-    NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots, Turn,
+    ClusterEvent, ConnSlot, ErrorKind, ErrorWording, EventLoopTurn, HashSlot, MigrationFailure,
+    MigrationStep, NodeId, ReplOp, Reply, Server, SlotRange, SyncSlots,
 };
 use export::ExportJob;
 use import::ImportJob;
@@ -25,18 +25,18 @@ pub(super) struct MigrationJob {
     peer: NodeId,
     /// The time of the last message from the peer.
     heard_at: Time,
-    end: JobSide,
+    end: MigrationJobSide,
 }
 
 #[derive(Clone, Debug, Hash)]
-enum JobSide {
+enum MigrationJobSide {
     Export(ExportJob),
     Import(ImportJob),
 }
 
 /// The current owner of a job's slots.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum JobOwner {
+enum MigratingSlotsOwner {
     Me,
     Peer,
     Other,
@@ -46,11 +46,11 @@ enum JobOwner {
 const ACK_PERIOD: u64 = 10;
 
 impl Cluster {
-    fn owner_of(&self, job: &MigrationJob) -> JobOwner {
+    fn owner_of(&self, job: &MigrationJob) -> MigratingSlotsOwner {
         match self.owners.of_all(job.slots) {
-            Some(owner) if owner == self.me => JobOwner::Me,
-            Some(owner) if owner == job.peer => JobOwner::Peer,
-            Some(_) | None => JobOwner::Other,
+            Some(owner) if owner == self.me => MigratingSlotsOwner::Me,
+            Some(owner) if owner == job.peer => MigratingSlotsOwner::Peer,
+            Some(_) | None => MigratingSlotsOwner::Other,
         }
     }
 
@@ -76,8 +76,8 @@ impl Cluster {
     #[inline]
     pub(in crate::valkey::server) fn next_migration_step(&self) -> Time {
         let steps = self.jobs.iter().map(|job| match &job.end {
-            JobSide::Export(export) => export.next_step(),
-            JobSide::Import(_) => Time::NEVER,
+            MigrationJobSide::Export(export) => export.next_step(),
+            MigrationJobSide::Import(_) => Time::NEVER,
         });
         steps.min().unwrap_or(Time::NEVER)
     }
@@ -88,7 +88,7 @@ impl Cluster {
         if let (false, Some(key)) = (self.jobs.is_empty(), op.key()) {
             let slot = HashSlot::of_key(key, self.spec.keys_per_tag);
             for job in self.jobs.iter_mut().filter(|job| job.slots.contains(slot)) {
-                if let JobSide::Export(export) = &mut job.end {
+                if let MigrationJobSide::Export(export) = &mut job.end {
                     export.feed(op);
                 }
             }
@@ -100,8 +100,12 @@ impl Server {
     /// Runs `step` on each job. An `Err` carries the job's final step, and finishes the job.
     fn with_jobs(
         &mut self,
-        turn: &mut Turn<'_>,
-        mut step: impl FnMut(&mut Server, &mut MigrationJob, &mut Turn<'_>) -> Result<(), MigrationStep>,
+        turn: &mut EventLoopTurn<'_>,
+        mut step: impl FnMut(
+            &mut Server,
+            &mut MigrationJob,
+            &mut EventLoopTurn<'_>,
+        ) -> Result<(), MigrationStep>,
     ) {
         let Some(cluster) = &mut self.cluster else {
             return;
@@ -123,15 +127,20 @@ impl Server {
     }
 
     /// `finishSlotMigrationJob`. The keys of a failed import are deleted before the turn ends.
-    fn finish_job(&mut self, job: &mut MigrationJob, how: MigrationStep, turn: &mut Turn<'_>) {
+    fn finish_job(
+        &mut self,
+        job: &mut MigrationJob,
+        how: MigrationStep,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         self.trace_job(job, how, turn);
         match &mut job.end {
-            JobSide::Export(export) => export.close(turn),
-            JobSide::Import(import) => self.close_asap(import.conn),
+            MigrationJobSide::Export(export) => export.close(turn),
+            MigrationJobSide::Import(import) => self.close_asap(import.conn),
         }
     }
 
-    fn trace_job(&self, job: &MigrationJob, step: MigrationStep, turn: &mut Turn<'_>) {
+    fn trace_job(&self, job: &MigrationJob, step: MigrationStep, turn: &mut EventLoopTurn<'_>) {
         if let Some(cluster) = &self.cluster {
             let MigrationJob { slots, peer, .. } = *job;
             cluster.trace(ClusterEvent::SlotMigration { slots, peer, step }, turn);
@@ -139,18 +148,17 @@ impl Server {
     }
 
     /// `slotExportTryUnpause`
-    fn unpause_after_exports(&mut self, turn: &mut Turn<'_>) {
+    fn unpause_after_exports(&mut self, turn: &mut EventLoopTurn<'_>) {
         let purpose = PausePurpose::DuringSlotMigration;
         let Some(cluster) = &self.cluster else { return };
-        let pauses =
-            |job: &MigrationJob| matches!(&job.end, JobSide::Export(export) if export.pauses());
+        let pauses = |job: &MigrationJob| matches!(&job.end, MigrationJobSide::Export(export) if export.pauses());
         if self.pause.is_for(turn.now, purpose) && !cluster.jobs.iter().any(pauses) {
             self.unpause(purpose, turn);
         }
     }
 
     /// `clusterSlotMigrationCron`
-    pub(super) fn slot_migration_cron(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn slot_migration_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         let Some(cluster) = &self.cluster else { return };
         if cluster.jobs.is_empty() {
             return;
@@ -173,7 +181,7 @@ impl Server {
     /// Advances the jobs after ownership changes and expired pauses
     /// (`clusterUpdateSlotExportsOnOwnershipChange`, `clusterUpdateSlotImportsOnOwnershipChange`,
     /// `proceedWithSlotMigration`).
-    pub(super) fn slot_migrations_before_sleep(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn slot_migrations_before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         let Some(cluster) = &self.cluster else { return };
         if !cluster.jobs.is_empty() {
             self.with_jobs(turn, |server, job, turn| {
@@ -182,8 +190,8 @@ impl Server {
                 };
                 let owner = cluster.owner_of(job);
                 match &job.end {
-                    JobSide::Export(_) => server.proceed_with_export(job, owner, turn),
-                    JobSide::Import(_) => server.proceed_with_import(job, owner, turn),
+                    MigrationJobSide::Export(_) => server.proceed_with_export(job, owner, turn),
+                    MigrationJobSide::Import(_) => server.proceed_with_import(job, owner, turn),
                 }
             });
         }
@@ -200,29 +208,35 @@ impl Server {
     /// Returns whether an outgoing connection belongs to an export.
     pub(in crate::valkey::server) fn exports_by(
         &self,
-        link: crate::valkey::server::LinkNo,
+        link: crate::valkey::server::PrimaryLinkId,
     ) -> bool {
-        let is =
-            |job: &MigrationJob| matches!(&job.end, JobSide::Export(export) if export.link == link);
+        let is = |job: &MigrationJob| matches!(&job.end, MigrationJobSide::Export(export) if export.link == link);
         let cluster = self.cluster.as_ref();
         cluster.is_some_and(|cluster| cluster.jobs.iter().any(is))
     }
 
     /// Fails the import on a closed connection, if there is one.
-    pub(in crate::valkey::server) fn import_lost(&mut self, conn: ConnSlot, turn: &mut Turn<'_>) {
+    pub(in crate::valkey::server) fn import_lost(
+        &mut self,
+        conn: ConnSlot,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         let Some(cluster) = &self.cluster else { return };
         if !cluster.jobs.is_empty() {
             self.with_jobs(turn, |_, job, _| match &job.end {
-                JobSide::Import(import) if import.conn == conn => {
+                MigrationJobSide::Import(import) if import.conn == conn => {
                     Err(MigrationStep::Fails(MigrationFailure::Disconnected))
                 }
-                JobSide::Import(_) | JobSide::Export(_) => Ok(()),
+                MigrationJobSide::Import(_) | MigrationJobSide::Export(_) => Ok(()),
             });
         }
     }
 
     /// `clusterHandleFlushDuringSlotMigration`
-    pub(in crate::valkey::server) fn flushed_during_migration(&mut self, turn: &mut Turn<'_>) {
+    pub(in crate::valkey::server) fn flushed_during_migration(
+        &mut self,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         self.with_jobs(turn, |_, _, _| {
             Err(MigrationStep::Fails(MigrationFailure::Flushed))
         });
@@ -231,7 +245,7 @@ impl Server {
     /// `CLUSTER CANCELSLOTMIGRATIONS` cancels this node's exports.
     pub(in crate::valkey::server) fn cancel_slot_migrations_command(
         &mut self,
-        turn: &mut Turn<'_>,
+        turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let unknown = match turn.behaviour.wording {
             ErrorWording::V6_2 => ErrorKind::UnknownCancelOrArity,
@@ -244,11 +258,11 @@ impl Server {
         }
         let mut cancelled = false;
         self.with_jobs(turn, |_, job, _| match &job.end {
-            JobSide::Export(_) => {
+            MigrationJobSide::Export(_) => {
                 cancelled = true;
                 Err(MigrationStep::Fails(MigrationFailure::Cancelled))
             }
-            JobSide::Import(_) => Ok(()),
+            MigrationJobSide::Import(_) => Ok(()),
         });
         if cancelled {
             Reply::Ok
@@ -258,7 +272,11 @@ impl Server {
     }
 
     /// Returns the error for a migration command outside cluster mode, or `unknown` before 9.0.
-    fn lacks_slot_migration(&self, unknown: ErrorKind, turn: &Turn<'_>) -> Option<ErrorKind> {
+    fn lacks_slot_migration(
+        &self,
+        unknown: ErrorKind,
+        turn: &EventLoopTurn<'_>,
+    ) -> Option<ErrorKind> {
         if self.cluster.is_none() {
             Some(ErrorKind::ClusterDisabled)
         } else if !turn.behaviour.cluster.atomic_slot_migration {
@@ -271,15 +289,19 @@ impl Server {
 
 impl MigrationJob {
     fn is_granted(&self) -> bool {
-        matches!(&self.end, JobSide::Export(export) if export.is_granted())
+        matches!(&self.end, MigrationJobSide::Export(export) if export.is_granted())
     }
 
     /// Sends an `ACK`, if the job's state allows one (`canSlotMigrationJobSendAck`).
-    fn acknowledge(&self, turn: &mut Turn<'_>) {
+    fn acknowledge(&self, turn: &mut EventLoopTurn<'_>) {
         match &self.end {
-            JobSide::Export(export) if export.acknowledges() => export.send(SyncSlots::Ack, turn),
-            JobSide::Import(import) if import.acknowledges() => import.send(SyncSlots::Ack, turn),
-            JobSide::Export(_) | JobSide::Import(_) => {}
+            MigrationJobSide::Export(export) if export.acknowledges() => {
+                export.send(SyncSlots::Ack, turn)
+            }
+            MigrationJobSide::Import(import) if import.acknowledges() => {
+                import.send(SyncSlots::Ack, turn)
+            }
+            MigrationJobSide::Export(_) | MigrationJobSide::Import(_) => {}
         }
     }
 }

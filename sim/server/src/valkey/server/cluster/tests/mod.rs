@@ -1,10 +1,10 @@
 //! Unit tests of version differences, on a single cluster node that is fed packets.
 
-use super::node::{BusLinkState, Health};
+use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{Gossip, Packet, PacketBody};
 use super::*;
-use crate::valkey::{Behaviour, BusKind, Config, Payloads, RandomSource};
-use rebound_engine::{Chooser, DefaultChoice, StreamId};
+use crate::valkey::{Behaviour, BusKind, Config, MessagePayloads, RandomSource};
+use rebound_engine::{DefaultChoice, RandomChooser, StreamId};
 
 mod votes;
 
@@ -14,11 +14,11 @@ const C: NodeId = NodeId(2);
 const D: NodeId = NodeId(3);
 const E: NodeId = NodeId(4);
 
-struct TestRandom(Chooser, StreamId);
+struct TestRandom(RandomChooser, StreamId);
 
 impl TestRandom {
     fn new() -> TestRandom {
-        let mut chooser = Chooser::default();
+        let mut chooser = RandomChooser::default();
         let stream = chooser.stream("dice");
         chooser.reset(1);
         TestRandom(chooser, stream)
@@ -37,7 +37,7 @@ struct TestNode {
     behaviour: &'static Behaviour,
     config: Config,
     now: Time,
-    payloads: Payloads,
+    payloads: MessagePayloads,
     chance: TestRandom,
     effects: Vec<Effect>,
 }
@@ -70,13 +70,13 @@ impl TestNode {
                 ..Config::default()
             },
             now: Time::ZERO + Duration::secs(100),
-            payloads: Payloads::default(),
+            payloads: MessagePayloads::default(),
             chance: TestRandom::new(),
             effects: Vec::new(),
         }
     }
 
-    fn turn<R>(&mut self, act: impl FnOnce(&mut Cluster, &mut Turn<'_>) -> R) -> R {
+    fn turn<R>(&mut self, act: impl FnOnce(&mut Cluster, &mut EventLoopTurn<'_>) -> R) -> R {
         let addresses = AddressBook::new([]);
         let mut turn = self.payloads.turn(
             self.now,
@@ -123,7 +123,7 @@ impl TestNode {
     }
 
     /// Delivers a PING from `sender` that gossips about `node`.
-    fn receive_gossip(&mut self, sender: NodeId, node: NodeId, health: Health) {
+    fn receive_gossip(&mut self, sender: NodeId, node: NodeId, health: NodeFailureFlag) {
         let begin = self.payloads.packets.gossip_len();
         self.payloads.packets.push_gossip(Gossip {
             node,
@@ -197,10 +197,10 @@ fn in_8_1_reports_from_former_voters_are_ignored() {
         ("9.1", true),
     ] {
         let mut node = TestNode::new(version, C, 6, Duration::secs(2));
-        node.receive_gossip(D, A, Health::PossiblyFailing);
-        node.receive_gossip(E, A, Health::PossiblyFailing);
+        node.receive_gossip(D, A, NodeFailureFlag::PossiblyFailing);
+        node.receive_gossip(E, A, NodeFailureFlag::PossiblyFailing);
         node.cluster.del_node_slots(D);
-        node.cluster.node_mut(A).health = Health::PossiblyFailing;
+        node.cluster.node_mut(A).health = NodeFailureFlag::PossiblyFailing;
         node.turn(|cluster, turn| cluster.mark_node_as_failing_if_needed(A, turn));
         assert_eq!(node.cluster.node(A).is_failed(), fails, "{version}");
     }
@@ -211,9 +211,9 @@ fn in_8_1_reports_from_former_voters_are_ignored() {
 fn a_replica_takes_back_the_report_it_made_as_a_primary_from_8_1_on() {
     for (version, reports) in [("8.0.9", 1), ("8.1", 0), ("9.0", 0)] {
         let mut node = TestNode::new(version, C, 6, Duration::secs(2));
-        node.receive_gossip(D, A, Health::PossiblyFailing);
+        node.receive_gossip(D, A, NodeFailureFlag::PossiblyFailing);
         node.cluster.del_node_slots(D);
-        node.receive_gossip(D, A, Health::Reachable);
+        node.receive_gossip(D, A, NodeFailureFlag::Reachable);
         let now = node.now;
         let left = node
             .cluster
@@ -234,8 +234,8 @@ fn gossiped_pongs_of_an_unreachable_node_count_up_to_8_1() {
     ] {
         let mut node = TestNode::new(version, C, 4, Duration::secs(2));
         let before = node.cluster.node(A).pong_received;
-        node.cluster.node_mut(A).health = Health::PossiblyFailing;
-        node.receive_gossip(D, A, Health::Reachable);
+        node.cluster.node_mut(A).health = NodeFailureFlag::PossiblyFailing;
+        node.receive_gossip(D, A, NodeFailureFlag::Reachable);
         let heard = node.cluster.node(A).pong_received > before;
         assert_eq!(heard, believed, "{version}");
     }
