@@ -6,7 +6,7 @@
 
 use std::sync::LazyLock;
 
-use rebound_engine::{RandomChooser, Distribution, Duration, StreamId};
+use rebound_engine::{Distribution, Duration, RandomChooser, StreamId};
 
 use crate::storm::{
     LONGEST_LATENCY, MEAN_THOUGHT, ONE_LOST_IN, RETRANSMISSION, SHORTEST_LATENCY, Storm,

@@ -1,6 +1,6 @@
 //! The workload on `rebound-engine`: a world with small events and one random stream per client.
 
-use rebound_engine::{Agenda, RunLimits, Phase, Stop, TieBreak, Time, World};
+use rebound_engine::{Agenda, Phase, RunLimits, Stop, TieBreak, Time, World};
 
 use crate::dice::Dice;
 use crate::storm::{Answer, END, Node, Server, Storm};
