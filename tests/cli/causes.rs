@@ -107,7 +107,10 @@ fn a_run_without_a_finding_cannot_be_explained() {
         ),
         (
             &["run", "other.json", "--schedule", "slow.json"],
-            &["none of the schedule's", "of handover-slow under 8.0.0-rc1"],
+            &[
+                "none of the schedule's",
+                "for handover-slow under 8.0.0-rc1",
+            ],
         ),
     ] {
         assert_refused(&lab.run(arguments), parts);

@@ -19,6 +19,10 @@ fn long() -> String {
 fn small(lab: &Lab) -> &'static str {
     let mut scenario: Value = serde_json::from_str(&lab.read(CANARY)).expect("JSON");
     scenario["name"] = json!("small");
+    scenario["timeline"][0]["at"] = json!("50ms");
+    scenario["timeline"][1]["at"] = json!("100ms");
+    scenario["phases"] = json!({"faults_until": "150ms", "load_until": "200ms"});
+    scenario["expect"][0]["behaviours"] = json!(["8.0.0-rc1"]);
     lab.write("own/small.json", &scenario.to_string());
     "own/small.json"
 }

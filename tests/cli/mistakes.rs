@@ -140,7 +140,7 @@ fn mistakes_get_one_message_each() {
         ),
         (
             &["sweep", CLEAN, "--seeds", "0..9", "--resume", "list.json"],
-            "list.json is not the state",
+            "list.json is not the checkpoint",
         ),
         (
             &["replay", CLEAN, "--seed", "1", "--node", "middle"],

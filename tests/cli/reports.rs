@@ -212,7 +212,7 @@ fn earlier_reports_are_still_read() {
             "sweep.json",
             "rebound report handover-slow.json --seeds 0..2",
         ),
-        ("compare.json", "has no times of events"),
+        ("compare.json", "has no event times"),
     ] {
         let ended = lab.run(&["report", file, "--out", "page.html"]);
         assert_eq!(ended.code, 0, "{}", ended.stderr);
@@ -435,7 +435,7 @@ fn a_regression_says_why_it_is_kept() {
     let places = places.map(|part| item.find(part).expect(part));
     assert!(places[0] < places[1], "{item}");
     assert!(
-        item.contains("<dt>kept for</dt><dd>it bounced &lt;once&gt;</dd>"),
+        item.contains("<dt>note</dt><dd>it bounced &lt;once&gt;</dd>"),
         "{item}"
     );
 }

@@ -149,5 +149,5 @@ fn a_session_opens_when_another_model_version_replied_differently() {
     let current = changed.replace(r#""model":"1""#, &format!(r#""model":"{MODEL}""#));
     std::fs::write(release.path("session.json"), current).expect("a writable copy");
     let stderr = release.expect("run session.json", &[2]).stderr;
-    assert!(stderr.contains("it has been edited"), "{stderr}");
+    assert!(stderr.contains("the file was edited"), "{stderr}");
 }

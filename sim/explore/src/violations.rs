@@ -1,4 +1,4 @@
-//! The checks that model checking supports: those that an interleaving decides without exact times.
+//! The checks that the model checker supports. They depend on the order of events, not on timing.
 
 use rebound_sim::results::CheckId;
 

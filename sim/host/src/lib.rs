@@ -30,4 +30,24 @@ pub mod reply;
 pub mod resp;
 mod selection;
 
+use rebound_sim::real::ServerError;
+use rebound_sim::valkey::Behaviour;
+
 pub use selection::{DebuggerBreakpoint, ServerBinarySelection};
+
+impl ServerBinarySelection {
+    /// Checks that each program is a server that can be hosted, and returns their behaviour.
+    ///
+    /// # Errors
+    /// If a program is missing, is no server or is statically linked, or if this platform is not
+    /// Linux on x86-64.
+    pub fn behaviour(self) -> Result<&'static Behaviour, ServerError> {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return hosted::ProbedBinaries::probe(self).map(rebound_sim::real::register);
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        Err(ServerError::new(
+            "real servers run in virtual time only on Linux on x86-64: use a container or a virtual \
+             machine, or leave out --server to use the model",
+        ))
+    }
+}

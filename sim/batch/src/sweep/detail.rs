@@ -1,4 +1,4 @@
-//! The trace sink that collects the distributions of `--detail`.
+//! The trace sink that collects the per-run timings and counts of `sweep --detail`.
 
 use std::sync::Arc;
 

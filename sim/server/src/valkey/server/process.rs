@@ -213,7 +213,7 @@ impl Server {
     }
 
     /// Evaluates one gate.
-    #[inline]
+    #[inline(always)]
     fn evaluate_gate(
         &self,
         gate: Gate,
