@@ -55,6 +55,7 @@ pub mod scenario {
         SentinelTarget as WhichSentinel, StepTiming as Occasion, live_obstacles as undrivable,
         reword_serde_error as phrase,
     };
+    pub use rebound_server::text::{escape as plain, is_unprintable as is_unseen, truncate as cut};
 }
 
 impl Plan {

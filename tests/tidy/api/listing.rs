@@ -44,7 +44,10 @@ pub fn of(crates: &Crates) -> BTreeSet<String> {
         lines,
     };
     for (item, paths) in &paths {
-        let is_type = matches!(crates.inner(*item).0, "struct" | "enum" | "trait");
+        let is_type = matches!(
+            crates.inner(*item).0,
+            "struct" | "enum" | "trait" | "type_alias"
+        );
         for path in paths {
             if is_type && *path != names[item] {
                 listing.add(format!("{path} is {}", names[item]));

@@ -118,6 +118,15 @@ fn released_member(promised: &BTreeSet<String>, subject: &str, keyword: &str) ->
     next.is_some_and(|line| line.starts_with(&start))
 }
 
+/// Renamed types without a public path, and renamed generic parameters. Released signatures show
+/// these names, but no program can write them.
+const UNNAMEABLE: [(&str, &str); 4] = [
+    ("MOST", "MAX"),
+    ("Mark", "FindingMark"),
+    ("Often", "OutcomeOccurrences"),
+    ("Progress", "CommandProgress"),
+];
+
 /// The canonical path of each type that has several public paths.
 struct Aliases<'a>(BTreeMap<&'a str, &'a str>);
 
@@ -125,7 +134,8 @@ impl<'a> Aliases<'a> {
     fn of(listing: &'a BTreeSet<String>) -> Aliases<'a> {
         let lines = listing.iter().map(|line| parts(line));
         let aliases = lines.filter(|(_, keyword, _)| *keyword == "is");
-        Aliases(aliases.map(|(path, _, target)| (path, target)).collect())
+        let aliases = aliases.map(|(path, _, target)| (path, target));
+        Aliases(aliases.chain(UNNAMEABLE).collect())
     }
 
     /// Rewrites every path in `line`, so that a type compares equal after it has moved.

@@ -108,6 +108,7 @@ impl WorldState {
                 self.net
                     .prefetch_sending(*conn, ConnectionSide::Initiator, chooser)
             }),
+            _ => {}
         }
     }
 
@@ -123,6 +124,7 @@ impl WorldState {
                     prefetch::beginning(last, 2 * size_of_val(last));
                 }
             }
+            _ => {}
         }
     }
 
