@@ -12,7 +12,8 @@
 //! let scenario = r#"{
 //!     "name": "slow-handover",
 //!     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-//!     "clients": [{"name": "app", "count": 4, "start": "old", "policy": "warm"}],
+//!     "clients": [{"name": "readers", "count": 4, "start": "old", "policy": "warm",
+//!                  "workload": {"mix": {"get": 1}}}],
 //!     "timeline": [
 //!         {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}},
 //!         {"when": {"node": "old", "failover_state": "failover-in-progress"},
