@@ -65,7 +65,7 @@ impl Target {
     /// Returns the target with this name.
     ///
     /// # Panics
-    /// If there is none.
+    /// If no target has this name.
     pub fn named(name: &str) -> &'static Target {
         let found = TARGETS.iter().find(|target| target.name == name);
         found.unwrap_or_else(|| panic!("no target {name}"))

@@ -40,7 +40,7 @@ pub(super) enum CommandBody {
 pub(super) struct GeneratedCommand {
     pub kind: CommandKind,
     pub body: CommandBody,
-    /// The first key, or zero if there is none.
+    /// The first key, or zero for a command without keys.
     pub key: u32,
     /// The hash slot of the keys, in a cluster.
     pub slot: Option<HashSlot>,

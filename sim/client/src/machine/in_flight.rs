@@ -21,7 +21,7 @@ pub(super) struct InFlightCommand {
     pub number: u32,
     pub kind: CommandKind,
     pub body: CommandBody,
-    /// The first key, or zero if there is none.
+    /// The first key, or zero for a command without keys.
     pub key: u32,
     /// The hash slot of the keys, in a cluster.
     pub slot: Option<HashSlot>,

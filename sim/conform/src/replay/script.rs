@@ -57,7 +57,7 @@ pub enum ScriptAction {
         /// The parsed command, or the reason that the model does not support it.
         command: Result<Command, String>,
         /// True if it is sent on a new connection.
-        anew: bool,
+        new_connection: bool,
     },
     /// Makes a node's proxy hold these directions.
     Hold(NodeId, Vec<ProxyDirection>),
@@ -132,20 +132,20 @@ impl ReplayScript {
         let connects = recording.iter().filter(operator);
         let connects = connects.filter(|line| matches!(line.event, RecordedEvent::Connect { .. }));
         let one_by_one = connects.count() == 0;
-        let mut anew = true;
+        let mut new_connection = true;
         for (index, line) in recording.iter().enumerate() {
             match line.who.as_str() {
                 "lab" => script.read_recorder_line(recording, index, servers)?,
                 "admin" => match &line.event {
-                    RecordedEvent::Connect { .. } => anew = true,
+                    RecordedEvent::Connect { .. } => new_connection = true,
                     RecordedEvent::Tx { node, cmd } => {
                         let act = ScriptAction::Command {
                             node: servers.require(node, index)?,
                             text: cmd.clone(),
                             command: reader.command(cmd),
-                            anew: anew || one_by_one,
+                            new_connection: new_connection || one_by_one,
                         };
-                        anew = false;
+                        new_connection = false;
                         script.push(line, index, ScriptStepKind::Do(act));
                     }
                     _ => {}

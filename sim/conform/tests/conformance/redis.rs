@@ -153,8 +153,8 @@ fn a_transfer_that_breaks_off_begins_anew() {
             };
             passed.from == C && matches!(request.command, Command::Psync { replid: None, .. })
         };
-        let anew = harness.wire.iter().filter(from_nothing).count();
-        assert_eq!(anew, usize::from(version == "6.2"), "{version}");
+        let full_resyncs = harness.wire.iter().filter(from_nothing).count();
+        assert_eq!(full_resyncs, usize::from(version == "6.2"), "{version}");
     }
 }
 

@@ -104,11 +104,12 @@ fn repetitive_kinds<'a>(
     signature: impl Fn(&RequestAttempt<'a>) -> RequestSignature<'a>,
 ) -> BTreeSet<(Option<&'a Arg>, CommandKind)> {
     let mut previous = BTreeMap::new();
-    let anew = attempts.iter().filter(|attempt| {
+    let new_commands = attempts.iter().filter(|attempt| {
         let before: Option<&RequestAttempt> = previous.insert(signature(attempt), attempt);
         before.is_some_and(|before| !before.has_failed() || before.overlaps(attempt))
     });
-    anew.map(&signature)
+    new_commands
+        .map(&signature)
         .map(|(who, kind, _)| (who, kind))
         .collect()
 }

@@ -61,7 +61,7 @@ pub(crate) enum CoverageMessage {
     ReplConf,
     Psync,
     HandOver,
-    /// A reply that is none of the following.
+    /// A reply that has no variant of its own.
     Answer,
     Redirect,
     Error,

@@ -59,7 +59,7 @@ impl LiveNetworkFaults {
         self.next.get()
     }
 
-    /// Starts a fault on some paths, and returns its number for [`LiveNetworkFaults::mend`].
+    /// Starts a fault on some paths, and returns its number for [`LiveNetworkFaults::remove_fault`].
     pub fn add_fault(&self, paths: Vec<(HostId, HostId)>, what: PathFault) -> u64 {
         let number = self.number();
         self.faults.borrow_mut().push(ActiveFault {

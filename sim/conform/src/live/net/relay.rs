@@ -218,7 +218,7 @@ mod tests {
         let plan = parse(SCENARIO, "two.json").expect("a scenario");
         let paths = LiveNetworkFaults::default();
         let number = paths.add_fault(vec![ENDS], fault);
-        let mend = async {
+        let end_fault = async {
             sleep(Duration::from_millis(lasts)).await;
             paths.remove_fault(number);
         };
@@ -233,7 +233,7 @@ mod tests {
                 what(route).await;
                 begins.elapsed()
             },
-            mend
+            end_fault
         );
         ended.as_millis()
     }

@@ -168,9 +168,9 @@ impl<'a> ScriptDriver<'a> {
             ScriptAction::Command {
                 node,
                 command,
-                anew,
+                new_connection,
                 ..
-            } => self.send_command(*node, command.as_ref().ok(), *anew, harness),
+            } => self.send_command(*node, command.as_ref().ok(), *new_connection, harness),
             ScriptAction::Hold(node, ways) => self.through_proxy(*node, ways, |from, forward| {
                 harness.hold(from, *node, forward);
             }),
@@ -245,12 +245,12 @@ impl<'a> ScriptDriver<'a> {
         &mut self,
         node: NodeId,
         command: Option<&Command>,
-        anew: bool,
+        new_connection: bool,
         harness: &mut Harness,
     ) {
         let Some(command) = command else { return };
         self.offsets[self.next] = Some(harness.server(node).offset());
-        if anew
+        if new_connection
             && let Some(client) = self.operator.take()
             && !self.awaited.iter().any(|(other, _)| *other == client)
         {
