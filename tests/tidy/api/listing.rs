@@ -126,6 +126,9 @@ impl<'a> Listing<'a> {
         let print = self.printer(item, self_type);
         let (kind, inner) = self.crates.inner(item);
         let generics = print.generics(&inner["generics"]);
+        if self.is_hidden(item) {
+            self.add(format!("{path} hidden"));
+        }
         match kind {
             "module" | "macro" => self.add(format!("{path} {kind}")),
             "function" => {
@@ -175,6 +178,13 @@ impl<'a> Listing<'a> {
             let name = self.crates.name(member);
             self.item(member, &format!("{path}::{name}"), self_type);
         }
+    }
+
+    fn is_hidden(&self, item: ItemId) -> bool {
+        let attributes = list(&self.crates.item(item)["attrs"]);
+        attributes
+            .iter()
+            .any(|found| found["other"] == "#[doc(hidden)]")
     }
 
     fn is_exhaustive(&self, item: ItemId) -> bool {

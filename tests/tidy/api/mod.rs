@@ -62,6 +62,8 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
             "is" => subject == details,
             // A default for a required item breaks no implementation.
             "required" => true,
+            // Documenting a hidden item breaks no program.
+            "hidden" => true,
             _ => current.contains(&renamed),
         };
         if !holds {
@@ -78,7 +80,14 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
     let was_exhaustive = with_keyword(&promised, "exhaustive");
     let is_exhaustive = with_keyword(current, "exhaustive");
     let variants = with_keyword(current, "variant");
-    let is_new_type = |path: &str| !known.contains(path) && !variants.contains(path);
+    // A hidden item that no release had is internal, and so is everything inside it.
+    let hidden = with_keyword(current, "hidden");
+    let is_internal = |path: &str| {
+        let mut parents = path.match_indices("::").map(|(end, _)| &path[..end]);
+        hidden.contains(path) || parents.any(|it| hidden.contains(it) && !known.contains(it))
+    };
+    let is_new_type =
+        |path: &str| !known.contains(path) && !variants.contains(path) && !is_internal(path);
     let mut exhaustive_new_types = BTreeSet::new();
     for line in current.difference(&promised) {
         let (subject, keyword, _) = parts(line);

@@ -101,6 +101,10 @@ fn compatible_changes_pass() {
         ("Runner(u8);", "Runner { a: u8, b: u8 }"),
         ("note(&mut self);", "note(&mut self) {} fn new(&self) {}"),
         ("pub use", new_types),
+        (
+            "pub trait",
+            "#[doc(hidden)] pub enum Internal { A } pub trait",
+        ),
         ("Crash,", "Crash, Pause,"),
     ]);
     let breaks = breaks(&RELEASED, &current, "Added `Fault::Pause`.");

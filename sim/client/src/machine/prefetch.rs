@@ -6,7 +6,6 @@ use rebound_engine::prefetch;
 /// A stage of prefetching, by the number of pointers followed from the client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
-#[non_exhaustive]
 pub enum PrefetchDepth {
     /// The `Client` struct itself.
     Own,

@@ -108,7 +108,6 @@ impl WorldState {
                 self.net
                     .prefetch_sending(*conn, ConnectionSide::Initiator, chooser)
             }),
-            _ => {}
         }
     }
 
@@ -124,7 +123,6 @@ impl WorldState {
                     prefetch::beginning(last, 2 * size_of_val(last));
                 }
             }
-            _ => {}
         }
     }
 
