@@ -11,6 +11,11 @@ pub(crate) fn max_worlds(plan: &Plan) -> usize {
     usize::try_from(worlds).unwrap_or(usize::MAX).max(1)
 }
 
+/// Limits `threads` so that each can hold a world of the largest of `plans`.
+pub(crate) fn max_threads<'a>(threads: usize, plans: impl Iterator<Item = &'a Plan>) -> usize {
+    threads.min(plans.map(max_worlds).min().unwrap_or(1))
+}
+
 #[cfg(test)]
 mod tests {
     use rebound_sim::scenario::parse;

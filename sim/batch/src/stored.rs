@@ -1,6 +1,6 @@
-//! Reports built from checkpoints, without running a seed.
+//! Sweep and comparison reports, rebuilt from checkpoint files without running any seed.
 //!
-//! They work for every model version, and without the scenario file.
+//! A checkpoint of any model version can be read, even if its scenario file is gone.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -47,6 +47,20 @@ impl Resp {
             Resp::Error(_) | Resp::Int(_) | Resp::Nil | Resp::Array(_) => None,
         }
     }
+
+    fn items(&self) -> Option<&[Resp]> {
+        let Resp::Array(items) = self else {
+            return None;
+        };
+        Some(items)
+    }
+
+    fn to_u16(&self) -> Option<u16> {
+        let Resp::Int(number) = self else {
+            return None;
+        };
+        u16::try_from(*number).ok()
+    }
 }
 
 /// A real reply that has no counterpart in the model.
@@ -128,33 +142,20 @@ pub fn topology(
     reply: &Resp,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Option<Vec<TopologyRange>> {
-    let Resp::Array(ranges) = reply else {
-        return None;
+    let node = |node: &Resp| {
+        let [host, port] = node.items()?.first_chunk()?;
+        address(&host.text()?, port.to_u16()?)
     };
-    let slot = |number: &Resp| match number {
-        Resp::Int(number) => u16::try_from(*number).ok().map(HashSlot),
-        Resp::Simple(_) | Resp::Error(_) | Resp::Bulk(_) | Resp::Nil | Resp::Array(_) => None,
+    let range = |range: &Resp| {
+        let ([first, last, primary], replicas) = range.items()?.split_first_chunk()?;
+        Some(TopologyRange {
+            first: HashSlot(first.to_u16()?),
+            last: HashSlot(last.to_u16()?),
+            primary: node(primary)?,
+            replicas: replicas.iter().map(node).collect::<Option<_>>()?,
+        })
     };
-    let node = |node: &Resp| match node {
-        Resp::Array(parts) => match parts.as_slice() {
-            [host, Resp::Int(port), ..] => address(&host.text()?, u16::try_from(*port).ok()?),
-            _ => None,
-        },
-        Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Bulk(_) | Resp::Nil => None,
-    };
-    let range = |range: &Resp| match range {
-        Resp::Array(parts) => match parts.as_slice() {
-            [first, last, primary, replicas @ ..] => Some(TopologyRange {
-                first: slot(first)?,
-                last: slot(last)?,
-                primary: node(primary)?,
-                replicas: replicas.iter().map(node).collect::<Option<_>>()?,
-            }),
-            _ => None,
-        },
-        Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Bulk(_) | Resp::Nil => None,
-    };
-    let mut ranges: Vec<TopologyRange> = ranges.iter().map(range).collect::<Option<_>>()?;
+    let mut ranges: Vec<TopologyRange> = reply.items()?.iter().map(range).collect::<Option<_>>()?;
     ranges.sort_by_key(|range| range.first);
     Some(ranges)
 }
@@ -248,21 +249,23 @@ fn array(
     if command == CommandKind::Sentinel || word.as_deref() == Some("pmessage") {
         return parse_sentinel(items, address).map(Reply::Sentinel);
     }
-    match (command, word.as_deref()) {
-        (CommandKind::Subscribe, Some("psubscribe")) => Some(Reply::Subscribed),
-        (CommandKind::Subscribe, Some("subscribe")) => Some(Reply::Subscribed),
-        (_, Some("message")) if items.len() == 3 => Some(Reply::Published(MessageId(0))),
-        (CommandKind::Role, Some("master")) => Some(Reply::Info {
-            belief: ReplicationStatus {
-                role: Role::Primary,
-                link: LinkState::None,
-                ..belief
+    let with_role = |role, link, primary| {
+        let failover = belief.failover;
+        info_reply(
+            ReplicationStatus {
+                role,
+                link,
+                failover,
             },
-            primary: None,
-            offset: 0.into(),
-            link_down_seconds: 0,
-            particulars: InfoFieldsId::default(),
-        }),
+            primary,
+        )
+    };
+    match (command, word.as_deref()) {
+        (CommandKind::Subscribe, Some("subscribe" | "psubscribe")) => Some(Reply::Subscribed),
+        (_, Some("message")) if items.len() == 3 => Some(Reply::Published(MessageId(0))),
+        (CommandKind::Role, Some("master")) => {
+            Some(with_role(Role::Primary, LinkState::None, None))
+        }
         (CommandKind::Role, Some("slave")) => {
             let (Some(host), Some(Resp::Int(port))) = (items.get(1)?.text(), items.get(2)) else {
                 return None;
@@ -272,17 +275,8 @@ fn array(
                 "sync" => LinkState::Sync,
                 _ => LinkState::Down,
             };
-            Some(Reply::Info {
-                belief: ReplicationStatus {
-                    role: Role::Replica,
-                    link,
-                    ..belief
-                },
-                primary: address(&host, u16::try_from(*port).ok()?),
-                offset: 0.into(),
-                link_down_seconds: 0,
-                particulars: InfoFieldsId::default(),
-            })
+            let primary = address(&host, u16::try_from(*port).ok()?);
+            Some(with_role(Role::Replica, link, primary))
         }
         _ => Some(Reply::Array(count)),
     }
@@ -293,15 +287,17 @@ fn parse_info(
     belief: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Reply {
-    let field = |name: &str| {
-        text.lines()
-            .find_map(|line| line.trim_end().strip_prefix(name)?.strip_prefix(':'))
-    };
+    let fields = crate::info::fields(text);
+    let field = |name: &str| fields.get(name).copied();
     let port = field("master_port").and_then(|port| port.parse().ok());
     let primary = field("master_host").zip(port);
+    info_reply(belief, primary.and_then(|(host, port)| address(host, port)))
+}
+
+fn info_reply(belief: ReplicationStatus, primary: Option<Addr>) -> Reply {
     Reply::Info {
         belief,
-        primary: primary.and_then(|(host, port)| address(host, port)),
+        primary,
         offset: 0.into(),
         link_down_seconds: 0,
         particulars: InfoFieldsId::default(),

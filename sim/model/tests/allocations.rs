@@ -1,4 +1,4 @@
-//! Tests that a reused world allocates only for its report, and not per event.
+//! Tests that a reused world allocates a fixed amount per run, and nothing per event.
 
 use std::sync::Arc;
 

@@ -20,13 +20,13 @@
 //!
 //! let plan = rebound_sim::scenario::parse(r#"{"name": "one", "nodes": [{"name": "a"}]}"#, "one")?;
 //! let behaviour = plan.behaviour;
-//! let setting = SessionConfig::new(Arc::new(plan), behaviour, 1, None)?;
+//! let config = SessionConfig::new(Arc::new(plan), behaviour, 1, None)?;
 //! let actions = [
 //!     ClientAction::Open { to: 0, port: 50_000 },
 //!     ClientAction::Send { on: 0, words: vec![Arg::new("INCR"), Arg::new("visits")] },
 //! ];
 //! let steps = actions.map(|action| SessionStep { at_ns: 0, action });
-//! let (_, replies) = Session::play(setting, steps.into())?;
+//! let (_, replies) = Session::play(config, steps.into())?;
 //! assert_eq!(replies[0], b":1\r\n");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

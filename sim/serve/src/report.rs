@@ -56,7 +56,7 @@ pub struct ClientReport {
 
 impl WireTrafficReport {
     pub(crate) fn of(
-        setting: &SessionConfig,
+        config: &SessionConfig,
         transcript: &SessionTranscript,
         reconstruction: &ReconstructedCommands,
     ) -> WireTrafficReport {
@@ -114,7 +114,7 @@ impl WireTrafficReport {
                 .map(|pair| pair[1].since(pair[0]).as_nanos());
             client.longest_gap_ns = gaps.max().unwrap_or(0);
         }
-        let checks = &setting.plan.checks;
+        let checks = &config.plan.checks;
         let is_on = checks.stale_read.enabled || checks.linearizability.enabled;
         WireTrafficReport {
             clients,

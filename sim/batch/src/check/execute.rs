@@ -145,11 +145,7 @@ impl CheckTask {
     }
 
     fn replay(&self, outcome: CheckOutcome, seed: Option<u64>) -> Option<String> {
-        match outcome {
-            CheckOutcome::Passed => None,
-            CheckOutcome::Drifted | CheckOutcome::Failed | CheckOutcome::NotJudged => {
-                seed.map(|seed| replay_command(&self.plan, self.behaviour, seed))
-            }
-        }
+        let seed = seed.filter(|_| outcome != CheckOutcome::Passed)?;
+        Some(replay_command(&self.plan, self.behaviour, seed))
     }
 }

@@ -140,10 +140,7 @@ fn run(
     let regressions: Vec<_> = entries.iter().map(RegressionEntry::regression).collect();
     let mut items = tasks::discover(&options.folder, options.seeds_per_scenario, &regressions)?;
     items.retain_mut(|item| item.retarget(servers));
-    let limits = items
-        .iter()
-        .map(|item| memory_limit::max_worlds(&item.plan));
-    let threads = options.threads.min(limits.min().unwrap_or(1));
+    let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
     let judged = judge_all(&items, &entries, &file, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(CheckError {

@@ -55,11 +55,7 @@ pub fn mutate(
     options: &MutateOptions,
     observer: &mut impl ProgressListener<MutateProgress>,
 ) -> Result<MutateReport, Error> {
-    let limits = options
-        .plans
-        .iter()
-        .map(|plan| memory_limit::max_worlds(plan));
-    let threads = options.threads.min(limits.min().unwrap_or(1));
+    let threads = memory_limit::max_threads(options.threads, options.plans.iter().map(Arc::as_ref));
     let mut work = ProgressThreadPool {
         pool: Pool::new(threads, ResultOrder::OfJobs),
         tried: 0,

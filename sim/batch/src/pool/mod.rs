@@ -237,11 +237,8 @@ impl<J, I: Iterator<Item = J>> JobQueue<I> {
                 own = None;
                 JobOutcome::Failed(panic.into())
             });
-            match outcome {
-                JobOutcome::Done(_) => {}
-                JobOutcome::Failed(_) | JobOutcome::Partly(..) => {
-                    self.failed.store(true, Ordering::Relaxed);
-                }
+            if !matches!(outcome, JobOutcome::Done(_)) {
+                self.failed.store(true, Ordering::Relaxed);
             }
             // The receiver is gone only if the collector has panicked.
             if sender.send((number, outcome)).is_err() {

@@ -8,11 +8,10 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Action, PathFault, Plan, SentinelAction};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
-use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
-use crate::panics::catch_run_panic;
 use crate::swarm::fuzzer::ExecutedFaultTrial;
+use crate::verify::RunSpec;
 
 /// A finding's check and cause, with the kinds of action by which a scenario triggers it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -137,10 +136,8 @@ impl<'t> RerunCache<'t> {
                     timeline: items.collect(),
                     ..Plan::clone(plan)
                 };
-                new.insert(catch_run_panic(plan, self.behaviour, trial.seed, || {
-                    ScenarioRunner::new(Arc::new(less), self.behaviour)
-                        .run(trial.seed, &mut NoTrace)
-                })?)
+                let run = RunSpec::new(Arc::new(less), self.behaviour, trial.seed);
+                new.insert(run.run(&mut NoTrace)?)
             }
         };
         Ok(hazard.is_in(report))

@@ -29,6 +29,12 @@ pub(super) struct ShrinkTrialResult {
     pub cost: u64,
 }
 
+impl ShrinkTrialResult {
+    pub fn rejected(cost: u64) -> ShrinkTrialResult {
+        ShrinkTrialResult { shown: None, cost }
+    }
+}
+
 /// The condition that a candidate must meet.
 #[derive(Clone, Debug)]
 pub(super) struct ShrinkGoal {
@@ -114,10 +120,7 @@ impl ShrinkCandidate {
     /// Runs the candidate once and looks for the finding.
     pub fn run_once(&self, wanted: &FindingSignature, most: ShrinkSizeLimit) -> ShrinkTrialResult {
         let Some(mut plan) = self.plan() else {
-            return ShrinkTrialResult {
-                shown: None,
-                cost: WORLD_COST / 10,
-            };
+            return ShrinkTrialResult::rejected(WORLD_COST / 10);
         };
         plan.limits.max_events = plan.limits.max_events.min(most.events);
         let behaviour = plan.behaviour;
@@ -129,10 +132,7 @@ impl ShrinkCandidate {
         });
         // A panic is a different defect from the finding that is being preserved.
         let Ok(report) = run else {
-            return ShrinkTrialResult {
-                shown: None,
-                cost: WORLD_COST,
-            };
+            return ShrinkTrialResult::rejected(WORLD_COST);
         };
         // Copying and looking up a choice costs about four events.
         let choices = 4 * self.choices.choices.len() as u64;

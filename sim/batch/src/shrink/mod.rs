@@ -164,12 +164,7 @@ fn story(
     same: &FindingSignature,
 ) -> Result<Vec<StoryLine>, Error> {
     let plan = parse(&shrunk.to_string(), "shrunk.json")?;
-    let case = RunSpec {
-        behaviour,
-        plan: Arc::new(plan),
-        seed: 1,
-        schedule: None,
-    };
+    let case = RunSpec::new(Arc::new(plan), behaviour, 1);
     let report = case.run(&mut NoTrace)?;
     match same.find(&report) {
         Some(finding) => Ok(summary::summarise(summary::story(&case, finding)?)),

@@ -119,15 +119,12 @@ impl<'o> Shrinker<'o> {
                     .lock()
                     .is_ok_and(|rejected| rejected.contains(&key))
             };
-            if key.is_some_and(is_known) {
-                let nothing = ShrinkTrialResult {
-                    shown: None,
-                    cost: 0,
-                };
-                return JobOutcome::<_, Error>::Done((candidate, key, nothing));
-            }
-            let trial = candidate.evaluate(wanted, most);
-            JobOutcome::Done((candidate, key, trial))
+            let trial = if key.is_some_and(is_known) {
+                ShrinkTrialResult::rejected(0)
+            } else {
+                candidate.evaluate(wanted, most)
+            };
+            JobOutcome::<_, Error>::Done((candidate, key, trial))
         };
         let mut results = ShrinkTrialCollector {
             found: None,

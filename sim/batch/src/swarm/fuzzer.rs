@@ -18,6 +18,7 @@ use super::coverage::{Coverage, CoverageSink, RunCoverage};
 use super::trial::FaultSearchTrial;
 use crate::error::Error;
 use crate::panics::catch_run_panic;
+use crate::verify::RunSpec;
 
 /// The strategy by which a search times and places its injections.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -155,10 +156,7 @@ impl Fuzzer {
     /// # Errors
     /// If the model panics.
     pub(super) fn report(&self, trial: &FaultSearchTrial) -> Result<RunReport, Error> {
-        let plan = self.plan(trial)?;
-        catch_run_panic(&plan, self.behaviour, trial.seed, || {
-            ScenarioRunner::new(Arc::clone(&plan), self.behaviour).run(trial.seed, &mut NoTrace)
-        })
+        RunSpec::new(self.plan(trial)?, self.behaviour, trial.seed).run(&mut NoTrace)
     }
 
     /// Adds the minimised scenario to a panic's message, because the seed alone cannot reproduce

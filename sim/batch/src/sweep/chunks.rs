@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_seeds_are_dealt_out_one_by_one() {
+    fn the_last_seeds_are_assigned_singly() {
         let chunks = SeedChunks::new(vec![0..400, 500..1_000], 2);
         let last = chunks.filter(|chunk| chunk.start >= 980);
         assert_eq!(last.count(), 20);

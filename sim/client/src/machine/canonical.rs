@@ -1,9 +1,8 @@
 //! Canonical form of a client's state, so that the model checker can merge equivalent states.
 
 use super::Client;
-use super::generate::CommandBody;
-use super::in_flight::{CommandResult, InFlightCommand};
-use crate::event::{ReadResult, WriteRange};
+use super::generate::GeneratedCommand;
+use super::in_flight::InFlightCommand;
 use crate::spec::ClientSpec;
 use crate::tables::batches::BatchState;
 use crate::tables::pool::ConnState;
@@ -11,23 +10,9 @@ use rebound_engine::{Duration, Time};
 use rebound_server::valkey::{Addr, Command, CommandKind};
 
 /// The canonical contents of a free entry in the command table.
-const FREE_COMMAND: InFlightCommand = InFlightCommand {
-    number: 0,
-    kind: CommandKind::Ping,
-    body: CommandBody::Single(Command::Ping),
-    key: 0,
-    slot: None,
-    issued_at: Time::ZERO,
-    queued: Duration::ZERO,
-    worker: 0,
-    writes: WriteRange::NONE,
-    answer: CommandResult::None,
-    from: Addr(0),
-    saw: ReadResult::Nothing,
-    hops: 0,
-    bounces: 0,
-    redirected_by: 0,
-    by_name: None,
+const FREE_COMMAND: InFlightCommand = {
+    let ping = GeneratedCommand::keyless(CommandKind::Ping, Command::Ping);
+    InFlightCommand::new(0, &ping, 0, Time::ZERO, Addr(0))
 };
 
 impl Client {

@@ -48,6 +48,20 @@ pub(super) struct GeneratedCommand {
     pub think: Duration,
 }
 
+impl GeneratedCommand {
+    /// Wraps a command that has no key, no write and no think time.
+    pub(super) const fn keyless(kind: CommandKind, command: Command) -> GeneratedCommand {
+        GeneratedCommand {
+            kind,
+            body: CommandBody::Single(command),
+            key: 0,
+            slot: None,
+            writes: WriteRange::NONE,
+            think: Duration::ZERO,
+        }
+    }
+}
+
 /// Returns the start of a key space. Strings, counters and lists each have their own.
 fn first_key(spec: &ClientSpec, client: ClientId, class: u32) -> u32 {
     let spaces = if spec.workload.own_keys {

@@ -45,7 +45,7 @@ pub(super) struct InFlightCommand {
 impl InFlightCommand {
     /// Creates a command that spent no time in the backlog. `from` is the client's primary.
     #[inline]
-    pub(super) fn new(
+    pub(super) const fn new(
         number: u32,
         generated: &GeneratedCommand,
         worker: u16,

@@ -204,6 +204,13 @@ impl Client {
         if let CommandResult::Failed(kind) = answer {
             self.refresh_after_error(spec, ctx, kind);
         }
+        let isolate = |client: &mut Client| {
+            if alone {
+                batch
+            } else {
+                client.detach(batch, member)
+            }
+        };
         let outcome = match answer {
             CommandResult::None => return,
             CommandResult::Served => CommandOutcome::Served,
@@ -211,20 +218,12 @@ impl Client {
                 CommandOutcome::Error(kind)
             }
             CommandResult::Failed(kind) => {
-                let own = if alone {
-                    batch
-                } else {
-                    self.detach(batch, member)
-                };
+                let own = isolate(self);
                 self.retry_after_error(spec, ctx, own, kind, source);
                 return;
             }
             CommandResult::Redirected(redirect) => {
-                let own = if alone {
-                    batch
-                } else {
-                    self.detach(batch, member)
-                };
+                let own = isolate(self);
                 self.handle_redirect(spec, ctx, own, redirect, source);
                 return;
             }

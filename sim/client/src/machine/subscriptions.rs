@@ -3,11 +3,10 @@
 use super::Client;
 use super::commands::NO_WORKER;
 use super::generate::GeneratedCommand;
-use crate::event::{ClientEvent, WriteRange};
+use crate::event::ClientEvent;
 use crate::interface::{Context, Effect};
 use crate::spec::ClientSpec;
 use crate::tables::pool::ConnectionPurpose;
-use rebound_engine::Duration;
 use rebound_server::valkey::{Command, CommandKind};
 
 /// A confirmed subscription.
@@ -51,14 +50,8 @@ impl Client {
         let batch = self
             .batches
             .take(ConnectionPurpose::Subscriber, self.primary, ctx.now);
-        let subscribe = GeneratedCommand {
-            kind: CommandKind::Subscribe,
-            body: Command::Subscribe(channel).into(),
-            key: 0,
-            slot: None,
-            writes: WriteRange::NONE,
-            think: Duration::ZERO,
-        };
+        let subscribe =
+            GeneratedCommand::keyless(CommandKind::Subscribe, Command::Subscribe(channel));
         self.add(spec, ctx, batch, subscribe, NO_WORKER, ctx.now);
         self.renewed += 1;
         self.batches.at(batch).each = true;

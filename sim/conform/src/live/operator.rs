@@ -1,5 +1,6 @@
-//! A node's operator. Like the model's operator, it has one connection and sends each command when
-//! it is due, without waiting for earlier replies.
+//! The admin connection that sends a scenario's operator commands to one real node.
+//!
+//! As in the model, each command is sent when it is due, without waiting for earlier replies.
 
 use std::collections::VecDeque;
 use std::rc::Rc;

@@ -256,9 +256,7 @@ impl RealServerDeployment {
                     (exit, process.crash_report.take())
                 {
                     let what = format!("A child process of {} {exit}.", self.servers[index].name);
-                    context
-                        .effects
-                        .push(Effect::Crashed(self.explain_crash(index, &what, report)));
+                    context.effects.push(self.crashed(index, &what, report));
                 }
             }
             KernelOutput::Listening { .. }
@@ -537,8 +535,8 @@ impl RealServerDeployment {
         context.effects.extend(event.map(Effect::Record));
     }
 
-    fn explain_crash(&self, index: usize, what: &str, report: Option<Vec<String>>) -> String {
-        match report.map(|report| log::crash_summary(&report)) {
+    fn crashed(&self, index: usize, what: &str, report: Option<Vec<String>>) -> Effect {
+        let why = match report.map(|report| log::crash_summary(&report)) {
             Some(summary) if !summary.is_empty() => {
                 format!(
                     "{what} Its crash report says: {summary} `rebound replay --kind log` prints all of it."
@@ -546,7 +544,8 @@ impl RealServerDeployment {
             }
             Some(_) => format!("{what} The story has its crash report."),
             None => format!("{what} Its log ends: {}", self.servers[index].log_tail()),
-        }
+        };
+        Effect::Crashed(why)
     }
 
     /// Handles the end of a server's own process.
@@ -572,9 +571,7 @@ impl RealServerDeployment {
         let orderly = exit == ProcessExit::Code(0) && report.is_none();
         if !orderly {
             let what = format!("{} {exit}.", server.name);
-            context
-                .effects
-                .push(Effect::Crashed(self.explain_crash(index, &what, report)));
+            context.effects.push(self.crashed(index, &what, report));
         } else if let InstanceId::Node(node) = server.party {
             let note = ServerEvent::Process(ProcessEvent::ShutsDown { lagging });
             context

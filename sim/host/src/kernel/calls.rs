@@ -8,6 +8,7 @@ use rebound_preload::abi::request;
 use rustix::io::Errno;
 use syscalls::Sysno;
 
+use super::files::FileKind;
 use super::process::SandboxedServerProcess;
 use super::scheduler::{NEVER, Thread, ThreadWait, failure};
 use super::{
@@ -46,24 +47,13 @@ pub(super) enum SyscallOutcome {
 }
 
 /// A call that did not succeed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
 pub(super) enum SyscallError {
     /// The server sees this error.
-    Errno(Errno),
+    Errno(#[from] Errno),
     /// The run ends.
-    Fatal(KernelError),
-}
-
-impl From<Errno> for SyscallError {
-    fn from(errno: Errno) -> SyscallError {
-        SyscallError::Errno(errno)
-    }
-}
-
-impl From<KernelError> for SyscallError {
-    fn from(error: KernelError) -> SyscallError {
-        SyscallError::Fatal(error)
-    }
+    Fatal(#[from] KernelError),
 }
 
 /// The only real I/O in a call is access to the server's memory.
@@ -159,7 +149,7 @@ impl EmulatedMachine {
             }
             request::RESERVE_CHILD => Ok(SyscallOutcome::Return(self.free_slot()? as i64)),
             request::FORKED => self.adopt_child(pid, second),
-            request::OPEN_RANDOM => self.open_random(pid),
+            request::OPEN_RANDOM => self.open(pid, FileKind::Random, 0),
             request::FILE_READ => {
                 let (name, size) = self.process(pid).open_file(first).unwrap_or_default();
                 let (name, bytes) = (name.as_str(), second);

@@ -208,30 +208,24 @@ impl OpenFileTable {
     }
 
     pub(super) fn stream(&self, id: FileId) -> Option<&ByteStream> {
-        match &self.open.get(&id)?.kind {
-            FileKind::Stream(stream) => Some(stream),
-            FileKind::Socket | FileKind::Listener(_) | FileKind::Epoll(_) | FileKind::Random => {
-                None
-            }
-        }
+        let FileKind::Stream(stream) = &self.open.get(&id)?.kind else {
+            return None;
+        };
+        Some(stream)
     }
 
     fn epoll(&self, id: FileId) -> Option<&Epoll> {
-        match &self.open.get(&id)?.kind {
-            FileKind::Epoll(epoll) => Some(epoll),
-            FileKind::Socket | FileKind::Listener(_) | FileKind::Stream(_) | FileKind::Random => {
-                None
-            }
-        }
+        let FileKind::Epoll(epoll) = &self.open.get(&id)?.kind else {
+            return None;
+        };
+        Some(epoll)
     }
 
     fn epoll_mut(&mut self, id: FileId) -> Option<&mut Epoll> {
-        match &mut self.open.get_mut(&id)?.kind {
-            FileKind::Epoll(epoll) => Some(epoll),
-            FileKind::Socket | FileKind::Listener(_) | FileKind::Stream(_) | FileKind::Random => {
-                None
-            }
-        }
+        let FileKind::Epoll(epoll) = &mut self.open.get_mut(&id)?.kind else {
+            return None;
+        };
+        Some(epoll)
     }
 
     /// Changes a stream, if it is still open, and tells the epoll instances that watch it.

@@ -116,13 +116,9 @@ impl EmulatedMachine {
         Ok(fd as i64)
     }
 
-    fn open(&mut self, pid: u32, kind: FileKind, flags: u64) -> SyscallResult {
+    pub(super) fn open(&mut self, pid: u32, kind: FileKind, flags: u64) -> SyscallResult {
         let id = self.files.create(kind);
         Ok(SyscallOutcome::Return(self.install(pid, id, flags)?))
-    }
-
-    pub(super) fn open_random(&mut self, pid: u32) -> SyscallResult {
-        self.open(pid, FileKind::Random, 0)
     }
 
     fn socket(&mut self, pid: u32, [family, kind, ..]: [u64; 6]) -> SyscallResult {

@@ -27,8 +27,6 @@ impl Check for Bounce {
         }
     }
 
-    fn reset(&mut self) {}
-
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(client, ClientEvent::Ended { hops, took, .. }) = event

@@ -7,7 +7,7 @@ use super::rate_window::RateWindow;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
-use rebound_net::{HostId, TcpEvent};
+use rebound_net::TcpEvent;
 use rebound_scenario::scenario::Plan;
 
 pub(super) struct ConnectionStorm {
@@ -26,20 +26,14 @@ impl Check for ConnectionStorm {
         }
     }
 
-    fn reset(&mut self) {
+    fn reset(&mut self, _plan: &Arc<Plan>) {
         self.hosts.iter_mut().for_each(RateWindow::reset);
     }
 
-    #[inline]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
-        if let Event::Net(TcpEvent::Dialled { from, .. }) = *event {
-            self.opened(from, now, findings);
-        }
-    }
-}
-
-impl ConnectionStorm {
-    fn opened(&mut self, host: HostId, now: Time, findings: &mut Findings) {
+        let Event::Net(TcpEvent::Dialled { from: host, .. }) = *event else {
+            return;
+        };
         let config = &self.plan.checks.connection_storm;
         let window = &mut self.hosts[host.0 as usize];
         let Some(took) = window.record(now, config.max_opened, config.within) else {
@@ -54,12 +48,12 @@ impl ConnectionStorm {
             findings.affected(cause, client);
         }
         findings.add(cause, || {
-            let who = match client {
+            let initiator = match client {
                 Some(_) => "The client".to_owned(),
                 None => self.plan.names().host(host),
             };
             let why = format!(
-                "{who} opened {} connections within {took}; {} in {} are allowed.",
+                "{initiator} opened {} connections within {took}; {} in {} are allowed.",
                 config.max_opened + 1,
                 config.max_opened,
                 config.within

@@ -60,11 +60,6 @@ impl Check for DuplicateWrite {
         memory::of_list::<(RepetitionKey, RepeatedExecution)>(self.repeated.len())
     }
 
-    fn reset(&mut self) {
-        self.repeated.clear();
-        self.count = 0;
-    }
-
     #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Node(

@@ -35,10 +35,6 @@ impl Check for EarlyUnblock {
         }
     }
 
-    fn reset(&mut self) {
-        self.terms.clear();
-    }
-
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Net(TcpEvent::Delivered {

@@ -37,10 +37,6 @@ impl Check for ErrorSurfaced {
         }
     }
 
-    fn reset(&mut self) {
-        self.kinds.clear();
-    }
-
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Client(

@@ -79,8 +79,7 @@ pub(super) struct FailoverLog {
     episodes: Vec<FailoverEpisode>,
     /// The role that each node reported last, even if it has died since.
     roles: Vec<Option<Role>>,
-    /// The primary that Sentinel monitors at the start of a run, and now.
-    first_monitored: Option<NodeId>,
+    /// The primary that Sentinel monitors.
     monitored: Option<NodeId>,
     /// The node that has just aborted its failover. The reply to `FAILOVER ABORT` looks like that
     /// to `FAILOVER`.
@@ -93,17 +92,10 @@ impl FailoverLog {
         FailoverLog {
             episodes: Vec::new(),
             roles: vec![None; plan.nodes.len()],
-            first_monitored: monitored,
+
             monitored,
             aborted: None,
         }
-    }
-
-    pub(super) fn reset(&mut self) {
-        self.episodes.clear();
-        self.roles.fill(None);
-        self.monitored = self.first_monitored;
-        self.aborted = None;
     }
 
     /// Returns the bytes that the log takes.

@@ -9,6 +9,16 @@ use rebound_server::valkey::{Addr, CommandKind, Value};
 /// A command: its client, its sequence number within that client, and its kind.
 pub(crate) type CommandRef = (ClientId, u32, CommandKind);
 
+/// A value that a client read.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct CompletedRead {
+    pub command: CommandRef,
+    pub from: Addr,
+    pub key: u32,
+    pub value: Value,
+    pub issued: Time,
+}
+
 /// One event of the read and write history.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum HistoryEvent {
@@ -19,13 +29,7 @@ pub(super) enum HistoryEvent {
         keys: WrittenKeys,
     },
     /// A value was read.
-    Read {
-        command: CommandRef,
-        from: Addr,
-        key: u32,
-        value: Value,
-        issued: Time,
-    },
+    Read(CompletedRead),
     /// A command other than `GET` was served. It may have written.
     Served {
         writes: WriteRange,
@@ -67,13 +71,15 @@ impl HistoryEvent {
                     ..
                 },
             ) => Some(match saw {
-                ReadResult::Value(value) if kind == CommandKind::Get => HistoryEvent::Read {
-                    command: (client, command, kind),
-                    from,
-                    key,
-                    value,
-                    issued: Time(now.0 - took.0),
-                },
+                ReadResult::Value(value) if kind == CommandKind::Get => {
+                    HistoryEvent::Read(CompletedRead {
+                        command: (client, command, kind),
+                        from,
+                        key,
+                        value,
+                        issued: Time(now.0 - took.0),
+                    })
+                }
                 ReadResult::Value(_) | ReadResult::Nothing | ReadResult::Elements(_) => {
                     HistoryEvent::Served { writes, from, saw }
                 }
@@ -87,13 +93,13 @@ impl HistoryEvent {
                     value,
                     took,
                 },
-            ) => Some(HistoryEvent::Read {
+            ) => Some(HistoryEvent::Read(CompletedRead {
                 command: (client, command, CommandKind::MGet),
                 from,
                 key,
                 value,
                 issued: Time(now.0 - took.0),
-            }),
+            })),
             Event::Client(
                 _,
                 ClientEvent::Ended { .. }
@@ -138,8 +144,8 @@ impl HistoryScope {
     }
 
     #[inline]
-    pub(super) fn reader(&self, client: ClientId) -> bool {
-        self.readers[client.0 as usize]
+    pub(super) fn covers(&self, read: &CompletedRead) -> bool {
+        self.readers[read.command.0.0 as usize] && self.key(read.key)
     }
 
     #[inline]

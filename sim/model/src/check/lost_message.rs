@@ -81,14 +81,6 @@ impl Check for LostMessage {
             + memory::of_list::<u32>(self.heard)
     }
 
-    fn reset(&mut self) {
-        self.published.clear();
-        self.indices.clear();
-        self.heard = 0;
-        self.listening.clear();
-        self.ended.clear();
-    }
-
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Node(
             by,
@@ -172,26 +164,29 @@ impl LostMessage {
         }
     }
 
-    fn subscribed(&mut self, now: Time, who: (ClientId, u32), command: u32, at: Addr) {
-        let (client, channel) = who;
-        let subscriber = self.listening.entry(who).or_insert_with(|| SubscriberView {
-            client,
-            channel,
-            command,
-            since: now,
-            until: None,
-            servers: Vec::new(),
-            heard: Vec::new(),
-        });
+    fn subscribed(&mut self, now: Time, subscription: (ClientId, u32), command: u32, at: Addr) {
+        let (client, channel) = subscription;
+        let subscriber = self
+            .listening
+            .entry(subscription)
+            .or_insert_with(|| SubscriberView {
+                client,
+                channel,
+                command,
+                since: now,
+                until: None,
+                servers: Vec::new(),
+                heard: Vec::new(),
+            });
         subscriber.servers.push((now, Some(at)));
     }
 
-    fn lost(&mut self, now: Time, who: (ClientId, u32), again: bool) {
+    fn lost(&mut self, now: Time, subscription: (ClientId, u32), again: bool) {
         if again {
-            if let Some(subscriber) = self.listening.get_mut(&who) {
+            if let Some(subscriber) = self.listening.get_mut(&subscription) {
                 subscriber.servers.push((now, None));
             }
-        } else if let Some(mut subscriber) = self.listening.remove(&who) {
+        } else if let Some(mut subscriber) = self.listening.remove(&subscription) {
             subscriber.until = Some(now);
             self.ended.push(subscriber);
         }

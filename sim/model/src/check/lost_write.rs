@@ -43,7 +43,7 @@ impl Check for LostWrite {
         memory::of_list::<AcknowledgedCommand>(self.acknowledged.len())
     }
 
-    fn reset(&mut self) {
+    fn reset(&mut self, _plan: &Arc<Plan>) {
         self.acknowledged.clear();
     }
 

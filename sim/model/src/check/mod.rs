@@ -296,7 +296,7 @@ pub struct RunEnd<'a> {
 }
 
 /// A check. One value is reused for all runs of a plan.
-trait Check {
+trait Check: Sized {
     /// The events that `observe` receives.
     const SUBSCRIPTIONS: EventKinds;
 
@@ -313,8 +313,10 @@ trait Check {
     /// Judges the final state of the run.
     fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, _findings: &mut Findings) {}
 
-    /// Prepares for a new run.
-    fn reset(&mut self);
+    /// Prepares for a new run. A check with large buffers overrides this to reuse them.
+    fn reset(&mut self, plan: &Arc<Plan>) {
+        *self = Self::new(plan);
+    }
 
     /// Returns the bytes of any state that grows with the length of the run.
     fn memory(&self) -> u64 {
@@ -368,11 +370,11 @@ impl CheckState {
         }
     }
 
-    fn reset(&mut self) {
-        self.primaries.reset();
-        self.role_log.reset();
+    fn reset(&mut self, plan: &Plan) {
+        self.primaries = PrimaryTracker::new(plan);
+        self.role_log = RoleLog::default();
         self.chains.reset();
-        self.failovers.reset();
+        self.failovers = FailoverLog::new(plan);
     }
 }
 
@@ -446,11 +448,11 @@ macro_rules! checks {
             }
 
             /// Prepares for a new run.
-            pub(crate) fn reset(&mut self) {
+            pub(crate) fn reset(&mut self, plan: &Arc<Plan>) {
                 $(if let Some(check) = &mut self.$field {
-                    check.reset();
+                    check.reset(plan);
                 })*
-                self.state.reset();
+                self.state.reset(plan);
                 self.findings = Findings::default();
             }
         }

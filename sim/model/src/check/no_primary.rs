@@ -37,20 +37,15 @@ impl Check for NoPrimary {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
     fn new(plan: &Arc<Plan>) -> NoPrimary {
-        let mut check = NoPrimary {
+        let mut since = vec![None; plan.nodes.len()];
+        for node in (0..plan.nodes.len() as u16).map(NodeId) {
+            since[plan.shard_of(node)] = Some(Time::ZERO);
+        }
+        NoPrimary {
             plan: plan.clone(),
             allowed: plan.checks.no_primary.allowed_for,
-            since: vec![None; plan.nodes.len()],
+            since,
             outages: Vec::new(),
-        };
-        check.reset();
-        check
-    }
-
-    fn reset(&mut self) {
-        self.outages.clear();
-        for node in (0..self.plan.nodes.len() as u16).map(NodeId) {
-            self.since[self.plan.shard_of(node)] = Some(Time::ZERO);
         }
     }
 

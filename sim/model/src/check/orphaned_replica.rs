@@ -42,11 +42,6 @@ impl Check for OrphanedReplica {
         }
     }
 
-    fn reset(&mut self) {
-        self.links.fill(None);
-        self.last_fault = Time::ZERO;
-    }
-
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Fault { .. } = event {
             self.last_fault = now;

@@ -92,8 +92,7 @@ pub struct PrimaryTracker {
     shards: ShardMembership,
     /// Indexed by shard. A shard without slots needs no primary.
     has_slots: Vec<bool>,
-    /// `has_slots` at the start of a run.
-    had_slots: Vec<bool>,
+
     serving: Vec<NodeId>,
     /// The nodes of the `changed` shard that accept writes.
     accepting: Vec<NodeId>,
@@ -107,25 +106,16 @@ impl PrimaryTracker {
     pub fn new(plan: &Plan) -> PrimaryTracker {
         let alone = |node| plan.cluster.as_ref().is_some_and(|all| all.is_alone(node));
         let nodes = (0..plan.nodes.len() as u16).map(NodeId);
-        let had_slots: Vec<bool> = nodes.map(|node| !alone(node)).collect();
+
         PrimaryTracker {
             nodes: vec![TrackedNode::NOTHING; plan.nodes.len()],
             shards: ShardMembership::new(plan),
-            has_slots: had_slots.clone(),
-            had_slots,
+            has_slots: nodes.map(|node| !alone(node)).collect(),
             serving: Vec::new(),
             accepting: Vec::new(),
             changed: None,
             is_cluster: plan.cluster.is_some(),
         }
-    }
-
-    pub(super) fn reset(&mut self) {
-        self.nodes.fill(TrackedNode::NOTHING);
-        self.shards.reset();
-        self.has_slots.copy_from_slice(&self.had_slots);
-        self.serving.clear();
-        self.changed = None;
     }
 
     /// Processes a role, cluster or fault event.

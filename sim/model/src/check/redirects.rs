@@ -285,15 +285,9 @@ impl<'a> RedirectChainAnalysis<'a> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();
         };
-        let has = |ranges: &Vec<(HashSlot, HashSlot)>| {
-            ranges
-                .iter()
-                .any(|(first, last)| first.0 <= slot.0 && slot.0 <= last.0)
-        };
-        let Some(first) = cluster.slots.iter().position(has) else {
+        let Some(first) = cluster.initial_owner(slot) else {
             return Vec::new();
         };
-        let first = NodeId(first as u16);
         let shards = self.state.primaries.shards();
         let mut owners = vec![SlotOwner {
             node: first,

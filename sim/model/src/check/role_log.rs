@@ -134,11 +134,6 @@ impl RoleLog {
         epochs.max()
     }
 
-    pub(super) fn reset(&mut self) {
-        self.entries.clear();
-        self.elections.clear();
-    }
-
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<RoleLogEntry>(self.entries.len())
             + memory::of_list::<(Time, NodeId, ClusterEvent)>(self.elections.len())

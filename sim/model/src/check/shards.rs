@@ -34,11 +34,6 @@ impl ShardMembership {
         }
     }
 
-    pub(super) fn reset(&mut self) {
-        self.now.copy_from_slice(&self.first);
-        self.joined.clear();
-    }
-
     /// Applies a `ShardJoined` event, and returns the node and the shard that it left.
     pub(super) fn leaves(&mut self, at: Time, event: &Event) -> Option<(NodeId, Shard)> {
         let Event::Node(node, ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by })) =

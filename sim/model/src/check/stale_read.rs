@@ -39,26 +39,17 @@ impl Check for StaleRead {
         self.detector.memory()
     }
 
-    fn reset(&mut self) {
+    fn reset(&mut self, _plan: &Arc<Plan>) {
         self.detector.reset();
         self.served_by.fill(None);
     }
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
-        match EventKind::of(event) {
-            EventKind::Gate => self.gate(event),
-            EventKind::Issued | EventKind::Element | EventKind::Ended => {
-                self.step(now, event, findings)
-            }
-            EventKind::Delivered
-            | EventKind::Dialled
-            | EventKind::Nodes
-            | EventKind::Hop
-            | EventKind::Repeated
-            | EventKind::PubSub
-            | EventKind::Control
-            | EventKind::Other => {}
+        if let Event::Client(..) = event {
+            self.step(now, event, findings)
+        } else {
+            self.gate(event)
         }
     }
 }
@@ -111,7 +102,7 @@ impl StaleRead {
             let client = self.plan.client_name(client);
             Some(format!("{} #{number} of {client}", kind.name()))
         };
-        let who = self.plan.names().listener(stale.from);
+        let server = self.plan.names().listener(stale.from);
         let believed = self.belief(stale);
         let believed = believed.map_or(String::new(), |belief| format!(" ({belief})"));
         let value = match stale.value {
@@ -127,7 +118,7 @@ impl StaleRead {
             .map_or(stale.issued, |written| written.ended);
         let age = stale.issued.since(acknowledged);
         format!(
-            "{who}{believed} returned {value} for key {key}, although {by} had overwritten it. That write was acknowledged at {acknowledged}, {age} before this read was issued."
+            "{server}{believed} returned {value} for key {key}, although {by} had overwritten it. That write was acknowledged at {acknowledged}, {age} before this read was issued."
         )
     }
 }

@@ -29,10 +29,6 @@ impl Check for StaleRedirect {
         }
     }
 
-    fn reset(&mut self) {
-        self.met = 0;
-    }
-
     #[cold]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let primaries = &state.primaries;

@@ -5,7 +5,7 @@
 //! write whose value was returned. So a read that two overlapping writes could explain is never
 //! stale.
 
-use super::history::{CommandRef, HistoryEvent, HistoryScope};
+use super::history::{CommandRef, CompletedRead, HistoryEvent, HistoryScope};
 use crate::trace::Event;
 use rebound_client::{WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -123,13 +123,7 @@ impl StaleReadDetector {
                 self.issued(now, command, writes, keys);
                 None
             }
-            HistoryEvent::Read {
-                command,
-                from,
-                key,
-                value,
-                issued,
-            } => self.read(command, from, key, value, issued),
+            HistoryEvent::Read(read) => self.read(read),
             HistoryEvent::Served { writes, .. } => {
                 self.ended(now, writes);
                 None
@@ -196,14 +190,8 @@ impl StaleReadDetector {
     }
 
     #[inline]
-    fn read(
-        &self,
-        command: CommandRef,
-        from: Addr,
-        key: u32,
-        value: Value,
-        issued: Time,
-    ) -> Option<StaleValue> {
+    fn read(&self, read: CompletedRead) -> Option<StaleValue> {
+        let (key, value, issued) = (read.key, read.value, read.issued);
         let state = self.keys.get(key as usize)?;
         let mut latest = self.acknowledged.get(state.latest as usize)?;
         if value == Value::Text(latest.newest) {
@@ -223,7 +211,7 @@ impl StaleReadDetector {
             let issued = self.writes[write.0 as usize].issued;
             written.is_none_or(|written| issued > written)
         };
-        if !overwrites(latest.newest) || !self.scope.reader(command.0) || !self.scope.key(key) {
+        if !overwrites(latest.newest) || !self.scope.covers(&read) {
             return None;
         }
         // The earliest overwriting write determines how long the value had been stale.
@@ -239,8 +227,8 @@ impl StaleReadDetector {
             older = self.acknowledged.get(acknowledged.before as usize);
         }
         Some(StaleValue {
-            command,
-            from,
+            command: read.command,
+            from: read.from,
             key,
             value,
             issued,

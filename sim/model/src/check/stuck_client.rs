@@ -59,8 +59,6 @@ impl Check for StuckClient {
         }
     }
 
-    fn reset(&mut self) {}
-
     #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Client(client, ClientEvent::Ended { command, kind, took, .. }) = *event

@@ -8,7 +8,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{NodeId, ServerEvent};
+use rebound_server::valkey::ServerEvent;
 
 pub(super) struct ThunderingHerd {
     plan: Arc<Plan>,
@@ -25,20 +25,14 @@ impl Check for ThunderingHerd {
         }
     }
 
-    fn reset(&mut self) {
+    fn reset(&mut self, _plan: &Arc<Plan>) {
         self.nodes.iter_mut().for_each(RateWindow::reset);
     }
 
-    #[inline]
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
-        if let Event::Node(node, ServerEvent::Gate { .. }) = event {
-            self.request(now, *node, findings);
-        }
-    }
-}
-
-impl ThunderingHerd {
-    fn request(&mut self, now: Time, node: NodeId, findings: &mut Findings) {
+        let Event::Node(node, ServerEvent::Gate { .. }) = *event else {
+            return;
+        };
         let config = &self.plan.checks.thundering_herd;
         let window = &mut self.nodes[usize::from(node.0)];
         let Some(took) = window.record(now, config.max_requests, config.within) else {

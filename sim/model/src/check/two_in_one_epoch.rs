@@ -46,11 +46,7 @@ impl Check for TwoInOneEpoch {
         plan.cluster.is_some()
     }
 
-    fn reset(&mut self) {
-        self.claims.clear();
-    }
-
-    #[inline]
+    #[cold]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let Event::Node(node, ServerEvent::Cluster(what)) = *event else {
             return;
@@ -68,13 +64,7 @@ impl Check for TwoInOneEpoch {
             epoch,
             how,
         };
-        self.claim(claim, state, findings);
-    }
-}
 
-impl TwoInOneEpoch {
-    #[cold]
-    fn claim(&mut self, claim: EpochClaim, state: &CheckState, findings: &mut Findings) {
         let same = |other: &&EpochClaim| other.epoch == claim.epoch && other.node != claim.node;
         if let Some(first) = self.claims.iter().find(same) {
             let cause = match (first.how, claim.how) {
@@ -91,7 +81,9 @@ impl TwoInOneEpoch {
         }
         self.claims.push(claim);
     }
+}
 
+impl TwoInOneEpoch {
     fn describe(&self, first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
         let name = |claim: &EpochClaim| self.plan.node_name(claim.node);
         let votes = |claim: &EpochClaim| match state.role_log.votes(claim.node, claim.epoch) {

@@ -50,11 +50,6 @@ impl Check for TwoPrimaries {
         }
     }
 
-    fn reset(&mut self) {
-        self.overlap.fill(None);
-        self.any = false;
-    }
-
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(..) = event {

@@ -39,38 +39,14 @@ impl Check for UndoneMigration {
         plan.cluster.is_some() && plan.moves_slots()
     }
 
-    fn reset(&mut self) {
-        self.taken.clear();
-    }
-
-    #[inline]
-    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        if let Event::Node(node, ServerEvent::Cluster(what)) = *event
-            && let ClusterEvent::SlotMigration { slots, peer, step } = what
-        {
-            self.observe_migration(now, node, (slots, peer, step), state, findings);
-        }
-    }
-}
-
-impl UndoneMigration {
-    /// Returns whether the operator assigns one of `slots` to `to` with `CLUSTER SETSLOT`.
-    fn is_moved_by_hand(&self, slots: SlotRange, to: NodeId) -> bool {
-        self.plan.operators_commands().any(|command| {
-            matches!(*command, Command::ClusterSetSlot(slot, SetSlot::Node(node))
-                if node == to && slots.contains(slot))
-        })
-    }
-
     #[cold]
-    fn observe_migration(
-        &mut self,
-        now: Time,
-        node: NodeId,
-        (slots, peer, step): (SlotRange, NodeId, MigrationStep),
-        state: &CheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
+        let Event::Node(node, ServerEvent::Cluster(what)) = *event else {
+            return;
+        };
+        let ClusterEvent::SlotMigration { slots, peer, step } = what else {
+            return;
+        };
         let shards = state.primaries.shards();
         if step == MigrationStep::Succeeds {
             self.taken.push(CompletedMigration {
@@ -102,6 +78,16 @@ impl UndoneMigration {
                 RawFinding::of_nodes(cause, now, why).about(node)
             });
         }
+    }
+}
+
+impl UndoneMigration {
+    /// Returns whether the operator assigns one of `slots` to `to` with `CLUSTER SETSLOT`.
+    fn is_moved_by_hand(&self, slots: SlotRange, to: NodeId) -> bool {
+        self.plan.operators_commands().any(|command| {
+            matches!(*command, Command::ClusterSetSlot(slot, SetSlot::Node(node))
+                if node == to && slots.contains(slot))
+        })
     }
 }
 

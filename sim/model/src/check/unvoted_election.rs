@@ -8,7 +8,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent};
+use rebound_server::valkey::{ClusterEvent, ServerEvent};
 
 pub(super) struct UnvotedElection {
     plan: Arc<Plan>,
@@ -30,27 +30,12 @@ impl Check for UnvotedElection {
         plan.cluster.is_some()
     }
 
-    fn reset(&mut self) {}
-
-    #[inline]
-    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        if let Event::Node(node, ServerEvent::Cluster(ClusterEvent::ElectionWon { epoch })) = *event
-        {
-            self.won(now, node, epoch, state, findings);
-        }
-    }
-}
-
-impl UnvotedElection {
     #[cold]
-    fn won(
-        &self,
-        now: Time,
-        node: NodeId,
-        epoch: u64,
-        state: &CheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
+        let Event::Node(node, ServerEvent::Cluster(ClusterEvent::ElectionWon { epoch })) = *event
+        else {
+            return;
+        };
         let votes = state.role_log.votes(node, epoch);
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
         if votes >= needed {
@@ -91,6 +76,7 @@ mod tests {
     use super::*;
     use crate::check::testing::{happens, shards};
     use crate::check::{CheckId, Checks};
+    use rebound_server::valkey::NodeId;
 
     const A2: u16 = 3;
 

@@ -72,7 +72,7 @@ impl TraceHash {
         &mut self,
         at: Time,
         variant: &impl Hashed,
-        who: &impl Hashed,
+        source: &impl Hashed,
         what: &impl Hashed,
     ) {
         // `used` is always below `BUFFER_BYTES`. The remainder proves that to the compiler, which
@@ -80,7 +80,7 @@ impl TraceHash {
         if let Some(bytes) = self.buffer[self.used % BUFFER_BYTES..].first_chunk_mut() {
             let next = at.put(bytes, 0);
             let next = variant.put(bytes, next);
-            let next = who.put(bytes, next);
+            let next = source.put(bytes, next);
             self.used += what.put(bytes, next);
         }
         if self.used >= BUFFER_BYTES {

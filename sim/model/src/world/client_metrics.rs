@@ -152,30 +152,22 @@ impl ClientMetrics {
 
     #[inline(always)]
     pub(super) fn observe_node(&mut self, now: Time, node: NodeId, note: &ServerEvent) {
-        match *note {
-            ServerEvent::Gate {
-                peer,
-                number: Some(number),
-                command,
-                verdict,
-                ..
-            } => match verdict {
-                GateVerdict::Passed if command.is_blocking_pop() => {
-                    self.pop_waits(now, peer, number, node);
-                }
-                GateVerdict::Postponed(_) => self.postponed(now, peer, (number, command)),
-                GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
-            },
-            ServerEvent::Gate { number: None, .. }
-            | ServerEvent::Released { .. }
-            | ServerEvent::Role { .. }
-            | ServerEvent::Failover { .. }
-            | ServerEvent::Operator { .. }
-            | ServerEvent::Cluster(_)
-            | ServerEvent::Process(_)
-            | ServerEvent::Repeated { .. }
-            | ServerEvent::Published { .. }
-            | ServerEvent::Resync { .. } => {}
+        let ServerEvent::Gate {
+            peer,
+            number: Some(number),
+            command,
+            verdict,
+            ..
+        } = *note
+        else {
+            return;
+        };
+        match verdict {
+            GateVerdict::Passed if command.is_blocking_pop() => {
+                self.pop_waits(now, peer, number, node);
+            }
+            GateVerdict::Postponed(_) => self.postponed(now, peer, (number, command)),
+            GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
         }
     }
 

@@ -49,13 +49,10 @@ impl RunCounters {
                 bounces,
                 ..
             } => {
-                match outcome {
-                    CommandOutcome::Served => self.commands.served += 1,
-                    CommandOutcome::Error(_)
-                    | CommandOutcome::Redirect
-                    | CommandOutcome::TimedOut
-                    | CommandOutcome::Disconnected
-                    | CommandOutcome::Unreachable => self.commands.failed += 1,
+                if outcome == CommandOutcome::Served {
+                    self.commands.served += 1;
+                } else {
+                    self.commands.failed += 1;
                 }
                 self.count_chain(hops, bounces);
             }
@@ -89,13 +86,7 @@ impl RunCounters {
 
     #[inline(always)]
     pub(super) fn observe_net(&mut self, note: &TcpEvent<Message>) {
-        match note {
-            TcpEvent::Dialled { .. } => self.connections += 1,
-            TcpEvent::Connected { .. }
-            | TcpEvent::ConnectFailed { .. }
-            | TcpEvent::Delivered { .. }
-            | TcpEvent::Closed { .. } => {}
-        }
+        self.connections += u64::from(matches!(note, TcpEvent::Dialled { .. }));
     }
 
     /// Counts the redirect chain of a command that ended, or that is still open at the end of the

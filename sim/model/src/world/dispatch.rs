@@ -16,18 +16,40 @@ use rebound_server::valkey::{
 
 /// The receiving end of a connection.
 #[derive(Copy, Clone)]
-struct ReceivingEndpoint {
+pub(super) struct ReceivingEndpoint {
     conn: ConnId,
     side: ConnectionSide,
     from: HostId,
     to: HostId,
     /// The number by which the receiver knows the connection.
-    cookie: u32,
+    pub cookie: u32,
+}
+
+impl ReceivingEndpoint {
+    #[inline(always)]
+    pub(super) fn delivered(self, sent_at: Time, message: Message) -> TcpEvent<Message> {
+        TcpEvent::Delivered {
+            conn: self.conn,
+            from: self.from,
+            to: self.to,
+            message,
+            sent_at,
+        }
+    }
+
+    pub(super) fn closed(self, how: CloseReason) -> TcpEvent<Message> {
+        TcpEvent::Closed {
+            conn: self.conn,
+            from: self.from,
+            to: self.to,
+            how,
+        }
+    }
 }
 
 impl ActiveRun<'_> {
     #[inline(always)]
-    fn inbound(&self, conn: ConnId, side: ConnectionSide) -> ReceivingEndpoint {
+    pub(super) fn inbound(&self, conn: ConnId, side: ConnectionSide) -> ReceivingEndpoint {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         ReceivingEndpoint {
             conn,
@@ -185,21 +207,9 @@ impl ActiveRun<'_> {
         message: Message,
         sched: &mut Scheduler,
     ) -> HostProcess {
-        let ReceivingEndpoint {
-            conn,
-            side,
-            from,
-            to,
-            cookie,
-        } = end;
+        let (conn, side, to, cookie) = (end.conn, end.side, end.to, end.cookie);
         let state = &mut *self.state;
-        let delivered = TcpEvent::Delivered {
-            conn,
-            from,
-            to,
-            message,
-            sent_at,
-        };
+        let delivered = end.delivered(sent_at, message);
         (state.recorder).record_net(&mut self.sink, sched.now(), &delivered);
         let owner = state.owner_of(to);
         match (owner, &message) {
@@ -238,20 +248,8 @@ impl ActiveRun<'_> {
     }
 
     fn closed(&mut self, end: ReceivingEndpoint, how: CloseReason, sched: &mut Scheduler) {
-        let ReceivingEndpoint {
-            conn,
-            side,
-            from,
-            to,
-            cookie,
-        } = end;
-        let closed = TcpEvent::Closed {
-            conn,
-            from,
-            to,
-            how,
-        };
-        self.emit_tcp(closed, sched);
+        let (conn, side, to, cookie) = (end.conn, end.side, end.to, end.cookie);
+        self.emit_tcp(end.closed(how), sched);
         match (self.owner_of(to), side) {
             (HostProcess::Node(id), ConnectionSide::Acceptor) => {
                 let node = self.node(id);

@@ -229,9 +229,7 @@ impl ActiveRun<'_> {
                 self.state.nodes[usize::from(id.0)].down += 1;
                 for host in self.hosts_of(id) {
                     self.state.net.set_host_up(sched, host, false);
-                    self.state
-                        .net
-                        .abort_all(sched, host, |_, _: ConnectionSide| {});
+                    self.state.net.abort_all(sched, host, |_, _| {});
                 }
                 self.forget_process(id);
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
@@ -319,9 +317,7 @@ impl ActiveRun<'_> {
     fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
         for host in self.hosts_of(id) {
             self.state.net.listen(host, false);
-            self.state
-                .net
-                .abort_all(sched, host, |_, _: ConnectionSide| {});
+            self.state.net.abort_all(sched, host, |_, _| {});
         }
         self.forget_process(id);
     }

@@ -27,15 +27,8 @@ impl OutageScope {
         let Some(cluster) = &plan.cluster else {
             return OutageScope::Shard(NodeId(0));
         };
-        let slot = HashSlot::of_key(key, cluster.keys_per_tag).0;
-        let owns = |ranges: &Vec<(HashSlot, HashSlot)>| {
-            let mut ranges = ranges.iter();
-            ranges.any(|(first, last)| (first.0..=last.0).contains(&slot))
-        };
-        let owner = cluster.slots.iter().position(owns);
-        owner.map_or(OutageScope::Uncovered, |owner| {
-            OutageScope::Shard(NodeId(owner as u16))
-        })
+        let owner = cluster.initial_owner(HashSlot::of_key(key, cluster.keys_per_tag));
+        owner.map_or(OutageScope::Uncovered, OutageScope::Shard)
     }
 }
 

@@ -294,29 +294,17 @@ impl ActiveRun<'_> {
         side: ConnectionSide,
         sched: &mut Scheduler,
     ) {
-        let (from, to, cookie) = self.state.net.receiver(conn, side);
-        let socket = SocketId(cookie);
+        let end = self.inbound(conn, side);
+        let socket = SocketId(end.cookie);
         while let Some((arrival, more)) = self.state.net.receive(sched, conn, side) {
             let (note, input) = match arrival {
-                Ok((sent_at, message)) => {
-                    let note = TcpEvent::Delivered {
-                        conn,
-                        from,
-                        to,
-                        message,
-                        sent_at,
-                    };
-                    (note, Input::Received(socket, message))
-                }
+                Ok((sent_at, message)) => (
+                    end.delivered(sent_at, message),
+                    Input::Received(socket, message),
+                ),
                 Err(how) => {
                     self.real().ends.remove(&socket);
-                    let note = TcpEvent::Closed {
-                        conn,
-                        from,
-                        to,
-                        how,
-                    };
-                    (note, Input::Closed(socket, how))
+                    (end.closed(how), Input::Closed(socket, how))
                 }
             };
             self.emit_tcp(note, sched);

@@ -40,13 +40,13 @@ impl TraceRecorder {
     }
 
     /// Prepares for a new run.
-    pub(super) fn reset(&mut self) {
+    pub(super) fn reset(&mut self, plan: &Arc<Plan>) {
         self.hash.reset();
         self.counters = RunCounters::default();
         self.metrics.reset();
-        self.checks.reset();
+        self.checks.reset(plan);
         self.steps.reset();
-        self.warm_up.reset();
+        self.warm_up = WarmUp::new(plan);
     }
 
     /// Emits one `Element` event per value if `note` ends a served `MGET`.

@@ -252,13 +252,10 @@ impl ScenarioRunner {
             let metrics = &mut self.state.recorder.metrics;
             metrics.end_client(id, now, unfinished);
         }
-        let mut unfinished = match stop {
-            StopReason::Settled => Vec::new(),
-            StopReason::Deadline
-            | StopReason::EventBudget
-            | StopReason::WorkBudget
-            | StopReason::BacklogBudget
-            | StopReason::MemoryBudget => self.unfinished(),
+        let mut unfinished = if stop == StopReason::Settled {
+            Vec::new()
+        } else {
+            self.unfinished()
         };
         let visit = self.plan.visit.clone();
         if let Some(visit) = &visit {

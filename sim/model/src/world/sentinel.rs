@@ -121,6 +121,14 @@ impl ActiveRun<'_> {
         &mut self.state.sentinels[usize::from(id.0)]
     }
 
+    /// Returns `None` for the leader if none has been elected.
+    pub(super) fn resolve_sentinel(&self, target: SentinelTarget) -> Option<SentinelId> {
+        match target {
+            SentinelTarget::This(id) => Some(id),
+            SentinelTarget::Leader => self.state.leader,
+        }
+    }
+
     /// Starts a Sentinel's process.
     pub(super) fn start_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
@@ -279,10 +287,7 @@ impl ActiveRun<'_> {
     fn sentinel_dials(&mut self, id: SentinelId, slot: ConnSlot, at: Time, sched: &mut Scheduler) {
         let plan = &self.state.plan;
         let from = plan.sentinel_host(id);
-        let to = match slot.instance() {
-            InstanceId::Node(node) => plan.node_host(node),
-            InstanceId::Sentinel(sentinel) => plan.sentinel_host(sentinel),
-        };
+        let to = plan.names().party_host(slot.instance());
         let conn = self.state.net.connect(sched, at, from, to, slot.0);
         set_slot(&mut self.port(id).slots, slot.0, conn);
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
@@ -341,12 +346,8 @@ impl ActiveRun<'_> {
         lasts: Option<Duration>,
         sched: &mut Scheduler,
     ) {
-        let id = match which {
-            SentinelTarget::This(id) => id,
-            SentinelTarget::Leader => match self.state.leader {
-                Some(id) => id,
-                None => return,
-            },
+        let Some(id) = self.resolve_sentinel(which) else {
+            return;
         };
         match *action {
             SentinelAction::Commands(ref commands) => {
@@ -380,9 +381,7 @@ impl ActiveRun<'_> {
                 self.trace_sentinel(id, Note::HostDown, sched.now());
                 self.port(id).down += 1;
                 self.state.net.set_host_up(sched, host, false);
-                self.state
-                    .net
-                    .abort_all(sched, host, |_, _: ConnectionSide| {});
+                self.state.net.abort_all(sched, host, |_, _| {});
                 self.end_process(id);
                 let undo = FaultUndo::SentinelHostUp(id);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
@@ -444,9 +443,7 @@ impl ActiveRun<'_> {
         let host = self.state.plan.sentinel_host(id);
         self.trace_sentinel(id, Note::Dies, sched.now());
         self.state.net.listen(host, false);
-        self.state
-            .net
-            .abort_all(sched, host, |_, _: ConnectionSide| {});
+        self.state.net.abort_all(sched, host, |_, _| {});
         self.end_process(id);
     }
 

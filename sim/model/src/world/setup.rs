@@ -277,7 +277,7 @@ impl WorldState {
         *paths_changed = 0;
         drawn.clear();
         *healed = false;
-        recorder.reset();
+        recorder.reset(plan);
         node_effects.clear();
         client_effects.clear();
         sentinel_effects.clear();

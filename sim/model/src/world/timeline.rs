@@ -4,7 +4,7 @@ use super::steps::TimelineStepProblem;
 use super::{ActiveRun, Event, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
-use rebound_scenario::scenario::{Action, SentinelAction, SentinelTarget, StepTiming, Trigger};
+use rebound_scenario::scenario::{Action, SentinelAction, StepTiming, Trigger};
 use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_server::valkey::NodeId;
 
@@ -100,10 +100,7 @@ impl ActiveRun<'_> {
     /// Tells the step tracker that a step is due.
     fn track_step(&mut self, step: usize, action: &Action, now: Time) {
         let sentinel = if let Action::Sentinel(which, _) = action {
-            match which {
-                SentinelTarget::This(sentinel) => Some(*sentinel),
-                SentinelTarget::Leader => self.state.leader,
-            }
+            self.resolve_sentinel(*which)
         } else {
             None
         };

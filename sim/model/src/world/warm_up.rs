@@ -17,7 +17,6 @@ const MAX_WAIT: Duration = Duration::secs(5);
 const MIN_RETRY: Duration = Duration::micros(500);
 
 pub(super) struct WarmUp {
-    replicas: Vec<NodeId>,
     /// The replicas that have not connected yet.
     connecting: Vec<NodeId>,
     deadline: Time,
@@ -30,19 +29,14 @@ impl WarmUp {
         };
         let is_needed = plan.nodes.iter().any(needs_links);
         let nodes = (0..).map(NodeId).zip(&plan.nodes);
-        let replicas: Vec<NodeId> = nodes
+        let connecting = nodes
             .filter(|(_, node)| is_needed && node.replica_of.is_some())
             .map(|(id, _)| id)
             .collect();
         WarmUp {
-            connecting: replicas.clone(),
-            replicas,
+            connecting,
             deadline: Time(plan.limits.load_until.nanos() / 2).min(Time::ZERO + MAX_WAIT),
         }
-    }
-
-    pub(super) fn reset(&mut self) {
-        self.connecting.clone_from(&self.replicas);
     }
 
     pub(super) fn observe(&mut self, event: &Event) {

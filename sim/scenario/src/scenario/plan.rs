@@ -105,6 +105,13 @@ impl ClusterPlan {
         self.alone[usize::from(node.0)]
     }
 
+    /// Returns the node that owns `slot` at the start.
+    pub fn initial_owner(&self, slot: HashSlot) -> Option<NodeId> {
+        let has = |(first, last): &(HashSlot, HashSlot)| (*first..=*last).contains(&slot);
+        let owner = self.slots.iter().position(|own| own.iter().any(has))?;
+        Some(NodeId(owner as u16))
+    }
+
     /// Returns `true` if the two nodes know each other at the start.
     pub fn are_acquainted(&self, one: NodeId, other: NodeId) -> bool {
         one == other || !self.is_alone(one) && !self.is_alone(other)

@@ -1,4 +1,4 @@
-//! The parts of a plan that only real servers use.
+//! Server settings and step triggers that apply only to real server binaries (`--server`).
 
 use super::{Action, Plan, StepTiming, TimelineItem, Trigger};
 use rebound_server::sentinel::InstanceId;

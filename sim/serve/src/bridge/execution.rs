@@ -48,7 +48,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
             args: &exchange.args,
             client: &mut self.transcript.connections[exchange.connection as usize].client,
             store: &mut self.transcript.store,
-            setting: self.setting,
+            config: self.config,
             server,
         };
         (call, exchange.spec)
@@ -121,7 +121,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
         sentinel: &SentinelInfo,
     ) -> bool {
         let server = ServerIdentity {
-            behaviour: self.setting.behaviour,
+            behaviour: self.config.behaviour,
             role: None,
             requirepass: false,
         };

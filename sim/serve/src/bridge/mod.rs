@@ -71,7 +71,7 @@ pub(crate) struct ClientBridgeStatus<'a> {
 
 /// The real clients of a run, as the model sees them.
 pub(crate) struct RealClientBridge<'a, O> {
-    setting: &'a SessionConfig,
+    config: &'a SessionConfig,
     reconstruction: &'a ReconstructedCommands,
     pub frontend: O,
     pub transcript: SessionTranscript,
@@ -90,18 +90,18 @@ pub(crate) struct RealClientBridge<'a, O> {
 
 impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     pub(crate) fn new(
-        setting: &'a SessionConfig,
+        config: &'a SessionConfig,
         reconstruction: &'a ReconstructedCommands,
         frontend: O,
     ) -> Self {
         RealClientBridge {
-            setting,
+            config,
             reconstruction,
             frontend,
             transcript: SessionTranscript::default(),
             prepared: BTreeMap::new(),
             relays: BTreeMap::new(),
-            is_real: setting.behaviour.binaries().is_some(),
+            is_real: config.behaviour.binaries().is_some(),
             size: 0,
             awaited: 0,
             digest: Xxh3::new(),
@@ -109,12 +109,11 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     }
 
     /// Runs the first pass, in which nothing is known about the clients' commands.
-    pub(crate) fn run(setting: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
+    pub(crate) fn run(config: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
         let mut bridge =
-            RealClientBridge::new(setting, const { &ReconstructedCommands::NONE }, frontend);
-        let mut runner =
-            ScenarioRunner::new(RecordedSession::empty_plan(setting), setting.behaviour);
-        runner.run_with_external(setting.seed, &mut bridge, sink);
+            RealClientBridge::new(config, const { &ReconstructedCommands::NONE }, frontend);
+        let mut runner = ScenarioRunner::new(RecordedSession::empty_plan(config), config.behaviour);
+        runner.run_with_external(config.seed, &mut bridge, sink);
         bridge
     }
 
@@ -124,7 +123,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     }
 
     fn is_full(&self) -> bool {
-        self.size + self.transcript.store.size() > self.setting.memory_limit()
+        self.size + self.transcript.store.size() > self.config.memory_limit()
     }
 
     /// Starts a new moment, and emits the client events reconstructed for it.
@@ -137,7 +136,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
 
     fn open(&mut self, address: Addr, port: u16, effects: &mut Effects) {
         let conn = self.transcript.connections.len() as u32;
-        let sentinel = self.setting.plan.sentinel_listening(address);
+        let sentinel = self.config.plan.sentinel_listening(address);
         self.transcript.connections.push(WireConnection {
             client: ClientInfo::new(conn + 1, address, port),
             mode: ConnectionMode::default(),
@@ -177,7 +176,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
         }
         let spec = lookup(&args, connection.server_kind);
         let kind = spec.map_or(CommandKind::Unknown, |spec| store.kind(spec, &args));
-        let routed = spec.filter(|_| self.setting.plan.cluster.is_some());
+        let routed = spec.filter(|_| self.config.plan.cluster.is_some());
         let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&args));
         let keys = keys.filter_map(|key| store.key(0, key)).collect();
         let call = ExternalRequestId(exchanges.len() as u32);
@@ -211,7 +210,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
 
     fn is_awaited(&self, call: ExternalRequestId) -> bool {
         let exchange = self.transcript.exchange(call);
-        exchange.sent.at < self.setting.plan.limits.load_until && !exchange.kind.is_blocking_pop()
+        exchange.sent.at < self.config.plan.limits.load_until && !exchange.kind.is_blocking_pop()
     }
 
     /// Sends a request over the simulated network.
@@ -366,6 +365,6 @@ impl<O: ClientFrontend> ExternalClients for RealClientBridge<'_, O> {
     }
 
     fn wall_clock(&self) -> Option<Duration> {
-        Some(Duration::millis(self.setting.unix_ms.unsigned_abs()))
+        Some(Duration::millis(self.config.unix_ms.unsigned_abs()))
     }
 }

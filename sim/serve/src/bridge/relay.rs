@@ -111,11 +111,11 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
     }
 
     fn readdress(&self, tokens: &mut [RespToken]) {
-        for (address, _) in self.setting.listeners() {
-            let simulated_port = self.setting.plan.addresses.entry(address).port;
+        for (address, _) in self.config.listeners() {
+            let simulated_port = self.config.plan.addresses.entry(address).port;
             let readdress = AddressRewrite {
                 host: [simulated_ip(address), HOST].map(|ip| ip.to_string()),
-                port: [simulated_port, self.setting.port(address)].map(|port| port.to_string()),
+                port: [simulated_port, self.config.port(address)].map(|port| port.to_string()),
             };
             readdress.apply(tokens);
         }

@@ -52,7 +52,7 @@ impl ClientFrontend for ReplayFrontend<'_> {
 #[derive(Debug)]
 pub(crate) struct RecordedSession {
     pub file: String,
-    pub setting: SessionConfig,
+    pub config: SessionConfig,
     pub steps: Vec<SessionStep>,
     pub reconstruction: ReconstructedCommands,
     /// A summary of each request and of its reply.
@@ -63,10 +63,10 @@ pub(crate) struct RecordedSession {
 
 impl RecordedSession {
     /// Returns the plan for the first pass, which has no recorded steps yet.
-    pub(crate) fn empty_plan(setting: &SessionConfig) -> Arc<Plan> {
+    pub(crate) fn empty_plan(config: &SessionConfig) -> Arc<Plan> {
         let empty = RecordedSession {
             file: String::new(),
-            setting: setting.clone(),
+            config: config.clone(),
             steps: Vec::new(),
             reconstruction: ReconstructedCommands::NONE,
             summaries: Vec::new(),
@@ -77,14 +77,14 @@ impl RecordedSession {
             name: "clients".to_owned(),
             readonly: false,
         };
-        setting.plan_with(&[all], empty)
+        config.plan_with(&[all], empty)
     }
 }
 
 impl RecordedClients for RecordedSession {
     fn guests(&self) -> Box<dyn ExternalClients + '_> {
         Box::new(RealClientBridge::new(
-            &self.setting,
+            &self.config,
             &self.reconstruction,
             ReplayFrontend::of(&self.steps),
         ))

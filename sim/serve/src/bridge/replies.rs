@@ -40,7 +40,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
         let message = if let Reply::Published(message) = reply {
             transcript.store.messages.get(&message).cloned()
         } else if let Reply::Sentinel(answer) = reply {
-            event(self.setting, answer)
+            event(self.config, answer)
         } else {
             None
         };
@@ -121,7 +121,7 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
                 let epoch = redirect
                     .epoch
                     .map_or(String::new(), |epoch| format!(" {epoch}"));
-                let to = self.setting.socket(redirect.to);
+                let to = self.config.socket(redirect.to);
                 RespFrame::Error(format!("{} {to}{epoch}", redirect.kind))
             }
             (None, other) => unreachable!("no real client's request is answered by {other:?}"),

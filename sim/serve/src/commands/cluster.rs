@@ -47,7 +47,7 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let described = |endpoint: &Addr, is_replica: bool| {
         let there = members.iter().filter(|member| member.endpoint == *endpoint);
         let member = there.min_by_key(|member| member.replica_of.is_some() != is_replica)?;
-        let port = RespFrame::number(call.setting.port(*endpoint));
+        let port = RespFrame::number(call.config.port(*endpoint));
         let mut fields = vec![
             RespFrame::text(HOST),
             port,
@@ -82,10 +82,7 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         };
         RespFrame::Map(vec![
             ("id", RespFrame::text(cluster_id(member.node))),
-            (
-                "port",
-                RespFrame::number(call.setting.port(member.endpoint)),
-            ),
+            ("port", RespFrame::number(call.config.port(member.endpoint))),
             ("ip", RespFrame::text(HOST)),
             ("endpoint", RespFrame::text(HOST)),
             (
@@ -124,7 +121,7 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         text += &format!(
             "{} {}@0 {} {} 0 0 {} {}connected",
             cluster_id(member.node),
-            call.setting.socket(member.endpoint),
+            call.config.socket(member.endpoint),
             flags.into_iter().flatten().collect::<Vec<_>>().join(","),
             member.replica_of.map_or("-".to_owned(), cluster_id),
             member.epoch,

@@ -59,7 +59,7 @@ impl CommandCall<'_> {
 
     /// `ACLAuthenticateUser`: the only user is `default`.
     fn authenticate(&mut self, user: &[u8], password: &[u8]) -> HandlerResult {
-        let wanted = self.setting.plan.password.as_ref();
+        let wanted = self.config.plan.password.as_ref();
         let wanted = wanted.filter(|_| self.server.requirepass);
         if user != b"default" || wanted.is_some_and(|wanted| wanted.as_bytes() != password) {
             let text = "WRONGPASS invalid username-password pair or user is disabled.";
@@ -179,7 +179,7 @@ pub(super) fn echo(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
 
 pub(super) fn select(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
     let database = integer(&call.args[1])?;
-    let in_cluster = call.setting.plan.cluster.is_some();
+    let in_cluster = call.config.plan.cluster.is_some();
     if in_cluster && database != 0 && call.server.behaviour.base < BaseVersion::V9_0 {
         return Err(CommandError::err("SELECT is not allowed in cluster mode"));
     }
@@ -241,7 +241,7 @@ pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
          lib-ver={version}\n",
         client.id,
         client.port,
-        call.setting.socket(client.address),
+        call.config.socket(client.address),
         client.database,
         client.mode.protocol as u8,
     )))

@@ -29,7 +29,7 @@ impl CommandCall<'_> {
     }
 
     pub(super) fn server_mode(&self) -> &'static str {
-        match (self.server.role, &self.setting.plan.cluster) {
+        match (self.server.role, &self.config.plan.cluster) {
             (None, _) => "sentinel",
             (Some(_), Some(_)) => "cluster",
             (Some(_), None) => "standalone",
@@ -76,8 +76,8 @@ impl CommandCall<'_> {
 
 pub(super) fn info(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (survey, (id, _)) = (node.replication(), node.connection());
-    let port = call.setting.port(AddressBook::of(id));
-    let in_cluster = u8::from(call.setting.plan.cluster.is_some());
+    let port = call.config.port(AddressBook::of(id));
+    let in_cluster = u8::from(call.config.plan.cluster.is_some());
     Ok(call.sections(&[
         call.server_section(&run_id(id, survey.run_id), port),
         (
@@ -106,7 +106,7 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
         lines.extend([
             "role:slave".to_owned(),
             format!("master_host:{HOST}"),
-            format!("master_port:{}", call.setting.port(primary)),
+            format!("master_port:{}", call.config.port(primary)),
             format!("master_link_status:{}", if is_up { "up" } else { "down" }),
             format!(
                 "master_sync_in_progress:{}",
@@ -130,7 +130,7 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
     }
     lines.push(format!("connected_slaves:{}", survey.replicas.len()));
     for (place, replica) in survey.replicas.iter().enumerate() {
-        let port = call.setting.port(replica.address);
+        let port = call.config.port(replica.address);
         let state = if replica.online {
             "online"
         } else {
@@ -162,7 +162,7 @@ pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let Some(primary) = node.server().primary() else {
         let online = survey.replicas.iter().filter(|replica| replica.online);
         let replicas = online.map(|replica| {
-            let port = RespFrame::text(call.setting.port(replica.address));
+            let port = RespFrame::text(call.config.port(replica.address));
             RespFrame::array([RespFrame::text(HOST), port, RespFrame::text(replica.offset)])
         });
         return Ok(RespFrame::array([
@@ -175,7 +175,7 @@ pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     Ok(RespFrame::array([
         RespFrame::text("slave"),
         RespFrame::text(HOST),
-        RespFrame::number(call.setting.port(primary)),
+        RespFrame::number(call.config.port(primary)),
         RespFrame::text(survey.link),
         if is_up {
             offset

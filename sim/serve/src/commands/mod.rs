@@ -39,7 +39,7 @@ pub(crate) struct CommandCall<'a> {
     pub args: &'a [Arg],
     pub client: &'a mut ClientInfo,
     pub store: &'a mut ClientDataStore,
-    pub setting: &'a SessionConfig,
+    pub config: &'a SessionConfig,
     pub server: ServerIdentity,
 }
 

@@ -16,29 +16,29 @@ fn id(sentinel: SentinelId) -> String {
     long_id(u64::from(sentinel.0) + 1)
 }
 
-fn port(setting: &SessionConfig, who: InstanceId) -> u16 {
-    setting.port(match who {
+fn port(session: &SessionConfig, instance_id: InstanceId) -> u16 {
+    session.port(match instance_id {
         InstanceId::Node(node) => AddressBook::of(node),
-        InstanceId::Sentinel(sentinel) => setting.plan.sentinel_address(sentinel),
+        InstanceId::Sentinel(sentinel) => session.plan.sentinel_address(sentinel),
     })
 }
 
 /// Returns an instance's type and name, as Sentinel prints them.
 fn instance(
-    setting: &SessionConfig,
-    who: InstanceId,
+    session: &SessionConfig,
+    instance_id: InstanceId,
     primary: InstanceId,
 ) -> (&'static str, String) {
-    match who {
-        InstanceId::Node(_) if who == primary => ("master", MONITORED.to_owned()),
-        InstanceId::Node(_) => ("slave", format!("{HOST}:{}", port(setting, who))),
+    match instance_id {
+        InstanceId::Node(_) if instance_id == primary => ("master", MONITORED.to_owned()),
+        InstanceId::Node(_) => ("slave", format!("{HOST}:{}", port(session, instance_id))),
         InstanceId::Sentinel(sentinel) => ("sentinel", id(sentinel)),
     }
 }
 
 /// Returns the channel and the message of a Sentinel event.
 pub(crate) fn event(
-    setting: &SessionConfig,
+    session: &SessionConfig,
     answer: sentinel::SentinelReply,
 ) -> Option<(Arg, Arg)> {
     let sentinel::SentinelReply::Event {
@@ -51,9 +51,10 @@ pub(crate) fn event(
         return None;
     };
     let primary = InstanceId::Node(primary);
-    let (kind, name) = instance(setting, about, primary);
-    let [at, primary_at] = [about, primary].map(|who| format!("{HOST} {}", port(setting, who)));
-    let quorum = setting.plan.sentinel.as_ref()?.config.quorum;
+    let (kind, name) = instance(session, about, primary);
+    let [at, primary_at] =
+        [about, primary].map(|instance_id| format!("{HOST} {}", port(session, instance_id)));
+    let quorum = session.plan.sentinel.as_ref()?.config.quorum;
     let text = match (what, about == primary) {
         (SentinelEvent::SwitchPrimary, _) => format!("{MONITORED} {at} {primary_at}"),
         (SentinelEvent::NewEpoch, _) => number.to_string(),
@@ -72,15 +73,15 @@ pub(crate) fn event(
 /// `addReplySentinelValkeyInstance`
 fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> RespFrame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
-    let (setting, config) = (call.setting, survey.config);
+    let (session, config) = (call.config, survey.config);
     let process = match entry.who {
         InstanceId::Node(node) => entry.run_id.map(|process| run_id(node, process)),
         InstanceId::Sentinel(sentinel) => Some(id(sentinel)),
     };
     let mut fields = vec![
-        ("name", instance(setting, entry.who, survey.primary.who).1),
+        ("name", instance(session, entry.who, survey.primary.who).1),
         ("ip", HOST.to_string()),
-        ("port", port(setting, entry.who).to_string()),
+        ("port", port(session, entry.who).to_string()),
         ("runid", process.unwrap_or_default()),
         ("flags", entry.flags.join(",")),
         ("link-pending-commands", entry.pending.to_string()),
@@ -117,7 +118,7 @@ fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> 
             ),
             (
                 "master-port",
-                follows.map_or(0, |at| setting.port(at)).to_string(),
+                follows.map_or(0, |at| session.port(at)).to_string(),
             ),
             ("slave-priority", entry.priority.to_string()),
             ("slave-repl-offset", entry.offset.to_string()),
@@ -166,7 +167,7 @@ fn describe_all(
 }
 
 pub(super) fn address(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult {
-    let port = port(call.setting, InstanceId::Node(survey.address));
+    let port = port(call.config, InstanceId::Node(survey.address));
     let address = RespFrame::array([RespFrame::text(HOST), RespFrame::text(port)]);
     Ok(check_name(call).map_or(RespFrame::NullArray, |()| address))
 }
@@ -193,12 +194,12 @@ pub(super) fn info(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResu
         format!("sentinel_tilt:{}", u8::from(survey.tilt)),
         format!(
             "master0:name={MONITORED},status={status},address={HOST}:{},slaves={},sentinels={}",
-            port(call.setting, survey.primary.who),
+            port(call.config, survey.primary.who),
             survey.replicas.len(),
             survey.sentinels.len() + 1,
         ),
     ];
-    let own = port(call.setting, InstanceId::Sentinel(survey.id));
+    let own = port(call.config, InstanceId::Sentinel(survey.id));
     Ok(call.sections(&[
         call.server_section(&id(survey.id), own),
         ("Sentinel", lines),

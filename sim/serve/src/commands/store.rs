@@ -124,7 +124,7 @@ impl CommandCall<'_> {
 
     /// Returns the node's clock in Unix milliseconds.
     pub(super) fn unix_ms(&self, node: &Node) -> i64 {
-        self.setting.unix_ms + i64::from(node.now_ms())
+        self.config.unix_ms + i64::from(node.now_ms())
     }
 
     /// For a `GET`, `SET`, `DEL` or `INCR` without options, returns the key and its current write.
@@ -190,8 +190,8 @@ impl CommandCall<'_> {
             node.signal_ready(number);
         }
         // The model need not track an expiry beyond the end of the run.
-        let last = self.setting.plan.limits.deadline.nanos() / 1_000_000;
-        let expires = entry.expires.map(|at| at.abs_diff(self.setting.unix_ms));
+        let last = self.config.plan.limits.deadline.nanos() / 1_000_000;
+        let expires = entry.expires.map(|at| at.abs_diff(self.config.unix_ms));
         node.write(ReplOp::Set(
             number,
             self.store.add_write(number, Some(entry)),

@@ -77,13 +77,13 @@ impl KeySpec {
 }
 
 macro_rules! table {
-    ($($name:literal $arity:literal $kind:ident $keys:ident $who:ident $handler:path;)*) => {
+    ($($name:literal $arity:literal $kind:ident $keys:ident $server:ident $handler:path;)*) => {
         pub(super) const TABLE: &[ServedCommand] = &[$(ServedCommand {
             name: $name,
             arity: $arity,
             kind: CommandKind::$kind,
             keys: KeySpec::$keys,
-            handler: CommandHandler::$who($handler),
+            handler: CommandHandler::$server($handler),
         },)*];
     };
 }

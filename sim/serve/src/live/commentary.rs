@@ -31,9 +31,9 @@ pub(super) struct ServerEventPrinter<'a> {
 }
 
 impl<'a> ServerEventPrinter<'a> {
-    pub(super) fn new(setting: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
+    pub(super) fn new(config: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
         ServerEventPrinter {
-            run: RunState::new(&RecordedSession::empty_plan(setting), setting.behaviour),
+            run: RunState::new(&RecordedSession::empty_plan(config), config.behaviour),
             story: Story::default(),
             filter: StoryFilter {
                 kinds: vec![StoryKind::Node, StoryKind::Operator, StoryKind::Fault],
@@ -69,7 +69,7 @@ pub(super) struct ClientErrorPrinter {
 impl ClientErrorPrinter {
     pub(super) fn line(
         &mut self,
-        setting: &SessionConfig,
+        config: &SessionConfig,
         connection: &WireConnection,
         exchange: &RequestReplyExchange,
     ) -> Option<StoryLine> {
@@ -77,12 +77,12 @@ impl ClientErrorPrinter {
         if !exchange.is_data_command() {
             return None;
         }
-        let who = connection
+        let client_label = connection
             .client
             .label()
             .map_or("a client".to_owned(), name);
         let topic = (
-            who.clone(),
+            client_label.clone(),
             connection.client.address,
             code.map(str::to_owned),
         );
@@ -99,12 +99,12 @@ impl ClientErrorPrinter {
         };
         self.topics.insert(topic, (moment.at, 0));
         let (server, said) = (
-            setting.name(connection.client.address),
+            config.name(connection.client.address),
             exchange.request_summary(),
         );
         let mut words = match (reply, code) {
             (Reply::Redirect(redirect), _) => {
-                let to = setting.name(redirect.to);
+                let to = config.name(redirect.to);
                 format!(
                     "is redirected from {server} to {to} (-{}): {said}",
                     redirect.kind
@@ -119,7 +119,7 @@ impl ClientErrorPrinter {
         Some(StoryLine {
             at_ns: moment.at.nanos(),
             kind: StoryKind::Command,
-            who,
+            who: client_label,
             other: Some(server.to_owned()),
             command: None,
             bounce: false,

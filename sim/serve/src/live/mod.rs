@@ -84,7 +84,7 @@ pub struct ServeOutcome {
 /// A scenario's servers, listening on loopback. Their clock starts with the first connection.
 #[derive(Debug)]
 pub struct LiveServer {
-    setting: SessionConfig,
+    config: SessionConfig,
     options: Options,
     sockets: SocketTable,
 }
@@ -94,8 +94,8 @@ impl LiveServer {
     ///
     /// # Errors
     /// If a port is unavailable.
-    pub fn bind(mut setting: SessionConfig, options: Options) -> io::Result<LiveServer> {
-        let count = setting.ports.len();
+    pub fn bind(mut config: SessionConfig, options: Options) -> io::Result<LiveServer> {
+        let count = config.ports.len();
         let ports: Vec<u16> = match options.port {
             Some(first) => (first..=u16::MAX).take(count).collect(),
             None => vec![0; count],
@@ -107,9 +107,9 @@ impl LiveServer {
             )));
         }
         let sockets = SocketTable::new(&ports, options.max_connections)?;
-        setting.ports = sockets.ports();
+        config.ports = sockets.ports();
         Ok(LiveServer {
-            setting,
+            config,
             options,
             sockets,
         })
@@ -117,19 +117,19 @@ impl LiveServer {
 
     /// Returns the addresses that it listens on.
     pub fn addresses(&self) -> ServerAddresses {
-        let (setting, plan) = (&self.setting, &self.setting.plan);
-        let mut all = setting.listeners().map(|(address, name)| ListenAddress {
+        let (config, plan) = (&self.config, &self.config.plan);
+        let mut all = config.listeners().map(|(address, name)| ListenAddress {
             name: name.to_owned(),
-            address: setting.socket(address),
+            address: config.socket(address),
         });
-        let load = plan.limits.load_until.since(setting.start_time());
+        let load = plan.limits.load_until.since(config.start_time());
         ServerAddresses {
             mode: match (&plan.cluster, &plan.sentinel) {
                 (Some(_), _) => "cluster",
                 (None, Some(_)) => "sentinel",
                 (None, None) => "standalone",
             },
-            start: setting.socket(setting.start()),
+            start: config.socket(config.start()),
             nodes: all.by_ref().take(plan.nodes.len()).collect(),
             names: all.by_ref().take(plan.names.len()).collect(),
             sentinels: all.collect(),
@@ -148,7 +148,7 @@ impl LiveServer {
         tell: &dyn Fn(StoryLine),
     ) -> io::Result<ServeOutcome> {
         let LiveServer {
-            mut setting,
+            mut config,
             options,
             mut sockets,
         } = self;
@@ -158,13 +158,13 @@ impl LiveServer {
                 sockets.actions.extend(ends().map(ClientAction::End));
             }
         }
-        let start_time = setting.start_time();
+        let start_time = config.start_time();
         let date = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        setting.unix_ms =
+        config.unix_ms =
             (date.as_nanos().saturating_sub(start_time.nanos().into()) / 1_000_000) as i64;
         let line_sink = LineSink::new(Some(tell));
         let live = LiveFrontend {
-            setting: &setting,
+            config: &config,
             options,
             sockets,
             line_sink: &line_sink,
@@ -173,16 +173,16 @@ impl LiveServer {
             progress: PacingState::default(),
         };
         let bridge = RealClientBridge::run(
-            &setting,
+            &config,
             live,
-            &mut ServerEventPrinter::new(&setting, &line_sink, start_time),
+            &mut ServerEventPrinter::new(&config, &line_sink, start_time),
         );
         let (digest, mut live) = (bridge.digest(), bridge.frontend);
         live.sockets.flush();
         live.progress.failure.map_or(Ok(()), Err)?;
         Ok(ServeOutcome {
             session: Session {
-                setting: setting.clone(),
+                setting: config.clone(),
                 steps: live.progress.steps,
                 digest,
             },

@@ -27,7 +27,7 @@ const LINGER: rebound_engine::Duration = rebound_engine::Duration::millis(10);
 
 /// The frontend for real clients on live sockets.
 pub(super) struct LiveFrontend<'a> {
-    pub setting: &'a SessionConfig,
+    pub config: &'a SessionConfig,
     pub options: Options,
     pub sockets: SocketTable,
     pub line_sink: &'a LineSink<'a>,
@@ -65,8 +65,8 @@ impl LiveFrontend<'_> {
 
     /// Opens or closes each port to match its process. The port of a host name stays open.
     fn sync_ports(&mut self, listening: &[bool]) -> io::Result<()> {
-        let plan = &self.setting.plan;
-        for (address, _) in self.setting.listeners() {
+        let plan = &self.config.plan;
+        for (address, _) in self.config.listeners() {
             let node = plan
                 .addresses
                 .node(address)
@@ -111,7 +111,7 @@ impl LiveFrontend<'_> {
     }
 
     fn end(&mut self, reached: Time, status: &ClientBridgeStatus) -> Option<SessionEndReason> {
-        let is_over = reached >= self.setting.plan.limits.load_until && !status.is_busy;
+        let is_over = reached >= self.config.plan.limits.load_until && !status.is_busy;
         if status.is_full {
             return Some(SessionEndReason::Full);
         }
@@ -189,7 +189,7 @@ impl ClientFrontend for LiveFrontend<'_> {
             && let Some(line) = self
                 .progress
                 .commentary
-                .line(self.setting, connection, exchange)
+                .line(self.config, connection, exchange)
         {
             tell(line);
         }

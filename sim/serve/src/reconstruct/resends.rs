@@ -110,7 +110,7 @@ fn repetitive_kinds<'a>(
     });
     new_commands
         .map(&signature)
-        .map(|(who, kind, _)| (who, kind))
+        .map(|(client, kind, _)| (client, kind))
         .collect()
 }
 

@@ -80,9 +80,9 @@ impl SessionFile {
         })?;
         let seed = (self.seed.parse()).map_err(|_| wrong("seed", &self.seed, "a number"))?;
         let behaviour = behaviour_named(&self.behaviour)?;
-        let mut setting =
+        let mut config =
             SessionConfig::new(Arc::new(plan), behaviour, seed, self.group.as_deref())?;
-        let (found, listeners) = (self.ports.len(), setting.ports.len());
+        let (found, listeners) = (self.ports.len(), config.ports.len());
         if found != listeners {
             return Err(format!("there are {found} ports: expected {listeners}"));
         }
@@ -93,10 +93,10 @@ impl SessionFile {
                 "a time since 1970",
             ));
         }
-        (setting.ports, setting.unix_ms) = (self.ports, self.unix_ms);
+        (config.ports, config.unix_ms) = (self.ports, self.unix_ms);
         step::check(&self.steps, listeners)?;
         Ok(Session {
-            setting,
+            setting: config,
             steps: self.steps,
             digest: self.digest,
         })
@@ -106,20 +106,20 @@ impl SessionFile {
 impl Session {
     /// Serialises the session as a [`SessionFile`], with one line for each step.
     pub fn json(&self) -> String {
-        let (setting, plan) = (&self.setting, &self.setting.plan);
+        let (config, plan) = (&self.setting, &self.setting.plan);
         let mut text = json(&SessionFile {
             schema: SessionFile::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
             scenario: Value::clone(&plan.written),
             scenario_hash: format!("{:032x}", plan.hash),
-            behaviour: setting.behaviour.name.to_owned(),
-            seed: setting.seed.to_string(),
+            behaviour: config.behaviour.name.to_owned(),
+            seed: config.seed.to_string(),
             group: plan
                 .groups
-                .get(setting.group)
+                .get(config.group)
                 .map(|group| group.name.clone()),
-            ports: setting.ports.clone(),
-            unix_ms: setting.unix_ms,
+            ports: config.ports.clone(),
+            unix_ms: config.unix_ms,
             digest: self.digest.clone(),
             steps: Vec::new(),
         });

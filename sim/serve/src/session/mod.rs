@@ -36,10 +36,10 @@ impl Session {
     /// # Errors
     /// A message that names the first impossible step.
     pub fn play(
-        setting: SessionConfig,
+        config: SessionConfig,
         steps: Vec<SessionStep>,
     ) -> Result<(Session, Vec<Vec<u8>>), String> {
-        step::check(&steps, setting.ports.len())?;
+        step::check(&steps, config.ports.len())?;
         let opened = steps
             .iter()
             .filter(|step| matches!(step.action, ClientAction::Open { .. }));
@@ -47,10 +47,10 @@ impl Session {
             steps: &steps,
             received: vec![Vec::new(); opened.count()],
         };
-        let bridge = RealClientBridge::run(&setting, replay, &mut NoTrace);
+        let bridge = RealClientBridge::run(&config, replay, &mut NoTrace);
         let (digest, received) = (bridge.digest(), bridge.frontend.received);
         let session = Session {
-            setting,
+            setting: config,
             steps,
             digest,
         };
@@ -62,21 +62,21 @@ impl Session {
     ///
     /// Returns `None` if the servers' replies differ from the recorded ones.
     pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireTrafficReport)> {
-        let (setting, steps) = (self.setting, self.steps);
+        let (config, steps) = (self.setting, self.steps);
         let mut last_promotion = LastPromotion::default();
         let bridge =
-            RealClientBridge::run(&setting, ReplayFrontend::of(&steps), &mut last_promotion);
+            RealClientBridge::run(&config, ReplayFrontend::of(&steps), &mut last_promotion);
         let transcript = (bridge.digest() == self.digest).then_some(bridge.transcript)?;
         let reconstruction = ReconstructedCommands::of(&transcript, self.digest);
-        let wire = WireTrafficReport::of(&setting, &transcript, &reconstruction);
+        let wire = WireTrafficReport::of(&config, &transcript, &reconstruction);
         let left = reconstruction.departures.iter().map(|left| left.at).max();
         let cut_short = match transcript.end {
             Some(SessionEndReason::Full) => Some(format!(
                 "requests and values took more than {} bytes, a third of budget.max_memory",
-                setting.memory_limit()
+                config.memory_limit()
             )),
             Some(SessionEndReason::Over | SessionEndReason::Left | SessionEndReason::Stopped)
-            | None => last_promotion.describe_missed(&setting.plan, left.unwrap_or_default()),
+            | None => last_promotion.describe_missed(&config.plan, left.unwrap_or_default()),
         };
         let guests = reconstruction.guests.clone();
         let channels = transcript.store.channels();
@@ -90,12 +90,12 @@ impl Session {
                 .into_iter()
                 .map(|it| (it.request_summary(), it.reply_summary))
                 .collect(),
-            setting: setting.clone(),
+            config: config.clone(),
             steps,
             reconstruction,
             cut_short,
         };
-        Some((setting.plan_with(&guests, recorded), wire))
+        Some((config.plan_with(&guests, recorded), wire))
     }
 
     /// Accepts the replies that the current model gives to the recorded steps, so that

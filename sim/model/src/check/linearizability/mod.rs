@@ -44,7 +44,7 @@ impl Check for Linearizability {
         self.operations.memory()
     }
 
-    fn reset(&mut self) {
+    fn reset(&mut self, _plan: &Arc<Plan>) {
         self.operations.reset();
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::operation::{Action, Operation};
-use crate::check::history::{CommandRef, HistoryEvent, HistoryScope};
+use crate::check::history::{CommandRef, CompletedRead, HistoryEvent, HistoryScope};
 use crate::trace::{Event, Record, Sink};
 use rebound_client::{ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -59,13 +59,7 @@ impl CheckedOperations {
                 writes,
                 keys,
             }) => self.issued(now, command, writes, keys),
-            Some(HistoryEvent::Read {
-                command,
-                from,
-                key,
-                value,
-                issued,
-            }) => self.read(issued, now, command, from, key, value),
+            Some(HistoryEvent::Read(read)) => self.read(now, read),
             Some(HistoryEvent::Served { writes, from, saw }) => {
                 self.acknowledged(now, writes, from, saw)
             }
@@ -111,27 +105,19 @@ impl CheckedOperations {
         }
     }
 
-    fn read(
-        &mut self,
-        invoked: Time,
-        returned: Time,
-        command: CommandRef,
-        from: Addr,
-        key: u32,
-        value: Value,
-    ) {
-        if !self.scope.reader(command.0) || !self.scope.key(key) {
+    fn read(&mut self, returned: Time, read: CompletedRead) {
+        if !self.scope.covers(&read) {
             return;
         }
         self.all.push(Operation {
-            key,
-            invoked,
+            key: read.key,
+            invoked: read.issued,
             returned,
-            action: Action::Read(value),
+            action: Action::Read(read.value),
         });
         self.origin.push(OperationOrigin {
-            command,
-            from: Some(from),
+            command: read.command,
+            from: Some(read.from),
         });
     }
 }

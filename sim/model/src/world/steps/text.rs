@@ -6,7 +6,7 @@ use rebound_scenario::scenario::{
     Action, PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, Trigger, TriggerMessage,
     nearest,
 };
-use rebound_server::sentinel::{FailoverMode, InstanceId, SentinelCommand};
+use rebound_server::sentinel::{FailoverMode, SentinelCommand};
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
 /// Describes an action in a few words, such as `FAILOVER on old` or `crash new`.
@@ -43,14 +43,7 @@ pub(super) fn action(plan: &Plan, action: &Action) -> String {
         Action::Crash(node, _) => on_node("crash", node),
         Action::HostDown(node, _) => on_node("host_down", node),
         Action::Restart(node) => on_node("restart", node),
-        Action::JumpClock(process, _) => format!("jump_clock {}", process_name(plan, *process)),
-    }
-}
-
-fn process_name(plan: &Plan, process: InstanceId) -> String {
-    match process {
-        InstanceId::Node(node) => plan.node_name(node).to_owned(),
-        InstanceId::Sentinel(sentinel) => plan.names().sentinel(sentinel),
+        Action::JumpClock(process, _) => format!("jump_clock {}", plan.names().party(*process)),
     }
 }
 
@@ -94,7 +87,7 @@ fn command(plan: &Plan, command: Command) -> String {
 /// Explains a problem of the step at `index`, and names the fix where there is an obvious one.
 pub(super) fn problem(plan: &Plan, index: usize, problem: TimelineStepProblem) -> String {
     let names = plan.names();
-    let process = |process| process_name(plan, process);
+    let process = |process| names.party(process);
     match problem {
         TimelineStepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
         TimelineStepProblem::NotReached => "The run ended before the step was due.".to_owned(),
@@ -173,7 +166,7 @@ fn never_triggered(plan: &Plan, occasion: StepTiming) -> String {
         Trigger::Receives(node, sent) => format!("{} never received {}", name(node), message(sent)),
         Trigger::Real(index) => {
             let (process, condition) = &plan.real.conditions[usize::from(index)];
-            format!("{} never {condition}", process_name(plan, *process))
+            format!("{} never {condition}", plan.names().party(*process))
         }
         Trigger::Says(None, note) => format!("no Sentinel logged {}", note.name()),
         Trigger::Says(Some(sentinel), note) => {
