@@ -1,5 +1,6 @@
 //! The layout of `--help`: commands grouped by task, examples, and only the options that apply.
 
+use crate::render::text::table::{AlignedTable, TextAlign};
 use clap::{Arg, Command};
 
 const GROUPS: &[(&str, &[&str])] = &[
@@ -138,14 +139,15 @@ fn command_list(program: &Command) -> String {
     let mut text = String::new();
     for (heading, names) in GROUPS {
         text.push_str(&format!("{heading}:\n"));
+        let mut table = AlignedTable::new(2, [TextAlign::Left; 2]).min_widths(&[13]);
         for command in names
             .iter()
             .filter_map(|name| program.find_subcommand(name))
         {
             let about = command.get_about().map(ToString::to_string);
-            let name = command.get_name();
-            text.push_str(&format!("  {name:<15}{}\n", about.unwrap_or_default()));
+            table.push([command.get_name(), &about.unwrap_or_default()]);
         }
+        text.push_str(&table.render());
         text.push('\n');
     }
     text

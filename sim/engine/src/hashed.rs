@@ -107,6 +107,7 @@ impl<T: Hashed> Hashed for Option<T> {
 /// ```
 ///
 /// `list` is for an enum without fields that has all of its variants in `ALL`, in their order.
+/// `list Type::VARIANTS` names another constant. Both hash the discriminant, so append variants.
 ///
 /// Fields after `not` are not hashed, and [`Hashed::any`] gives them the stated value. A duplicate
 /// or missing name is a compile error. The order of the variants here determines their numbers.
@@ -177,15 +178,18 @@ macro_rules! hashed {
         }
     };
     (list $Type:ident) => {
+        $crate::hashed!(list $Type::ALL);
+    };
+    (list $Type:ident::$ALL:ident) => {
         impl $crate::Hashed for $Type {
             #[inline(always)]
             fn put(&self, bytes: &mut $crate::HashedBytes, at: usize) -> usize {
-                const { assert!($Type::ALL.len() <= 256) };
+                const { assert!($Type::$ALL.len() <= 256) };
                 $crate::Hashed::put(&(*self as u8), bytes, at)
             }
 
             fn any(draw: $crate::HashedDraw<'_>) -> $Type {
-                $Type::ALL[draw($Type::ALL.len() as u64) as usize]
+                $Type::$ALL[draw($Type::$ALL.len() as u64) as usize]
             }
         }
     };

@@ -17,35 +17,35 @@ impl StateTransition<'_> {
     /// Starts a client at its `start`th address, with this command sequence.
     pub(crate) fn begin(&mut self, client: u8, start: u8, program: u32) {
         let index = usize::from(client);
-        let caller = &mut self.state.callers[index];
-        caller.begun = true;
-        caller.program = program;
-        let start = self.setting.callers[index].start[usize::from(start)];
-        caller.client.make_mut().reset(start);
+        let snapshot = &mut self.state.clients[index];
+        snapshot.begun = true;
+        snapshot.program = program;
+        let start = self.scenario.clients[index].start[usize::from(start)];
+        snapshot.client.make_mut().reset(start);
         self.call(client, Input::Start);
     }
 
     /// Passes an input to a client and applies its effects.
     pub(crate) fn call(&mut self, client: u8, input: Input) {
         let index = usize::from(client);
-        let caller = &mut self.state.callers[index];
-        if caller.left {
+        let snapshot = &mut self.state.clients[index];
+        if snapshot.left {
             return;
         }
-        let specs = &self.setting.callers[index].specs;
-        let kind = caller.program as usize % specs.len();
+        let specs = &self.scenario.clients[index].specs;
+        let kind = snapshot.program as usize % specs.len();
         let scratch = &mut *self.scratch;
         let mut context = Context {
             now: self.state.now,
             chooser: &mut scratch.chooser,
             workload_stream: scratch.stream,
             policy_stream: scratch.stream,
-            next_write: &mut caller.next_write,
-            addresses: &self.setting.plan.addresses,
+            next_write: &mut snapshot.next_write,
+            addresses: &self.scenario.plan.addresses,
             topologies: &scratch.payloads.topologies,
             effects: &mut scratch.client_effects,
         };
-        caller
+        snapshot
             .client
             .make_mut()
             .handle(&specs[kind], input, &mut context);
@@ -62,7 +62,7 @@ impl StateTransition<'_> {
             Effect::Dial(slot, address) => {
                 let host = HostId(self.state.nodes.len() as u32 + u32::from(client));
                 let opener = ConnectionOpener::Client(client, slot);
-                let connected = (self.setting.plan.addresses.node(address))
+                let connected = (self.scenario.plan.addresses.node(address))
                     .is_some_and(|to| self.connect(opener, host, to));
                 if connected {
                     self.client_inputs
@@ -97,11 +97,11 @@ impl StateTransition<'_> {
 
     fn observe_note(&mut self, client: u8, note: ClientEvent) {
         self.busy = true;
-        let checks = &self.setting.plan.checks;
+        let checks = &self.scenario.plan.checks;
         match note {
             ClientEvent::Issued { .. } => {
-                let kinds = self.setting.callers[usize::from(client)].specs.len();
-                self.state.callers[usize::from(client)].program /= kinds as u32;
+                let kinds = self.scenario.clients[usize::from(client)].specs.len();
+                self.state.clients[usize::from(client)].program /= kinds as u32;
             }
             ClientEvent::Hop { hops, .. } => {
                 if hops > checks.bounce.max_hops {
@@ -153,7 +153,7 @@ impl StateTransition<'_> {
 
     /// Removes a client that violated `bounce`, because it would be redirected forever.
     fn retire_client(&mut self, client: u8) {
-        self.state.callers[usize::from(client)].left = true;
+        self.state.clients[usize::from(client)].left = true;
         for wire in &mut self.state.wires {
             if matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client) {
                 wire.queues.iter_mut().for_each(Vec::clear);

@@ -9,7 +9,7 @@ use rebound_sim::trace::{Event, Record};
 use rebound_view::{RunState, render_line};
 
 use crate::model::Exploration;
-use crate::setting::{ScriptedStep, UntimedScenario};
+use crate::scenario::{ScriptedStep, UntimedScenario};
 use crate::state::SystemState;
 use crate::step::SearchStep;
 use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
@@ -24,7 +24,7 @@ impl Exploration {
             if !matches!(*step, SearchStep::Deliver(wire, direction)
                 if state.wires[usize::from(wire)].is_handshake_next(direction))
             {
-                words.push(self.setting.describe_step(&state, *step, next.now));
+                words.push(self.scenario.describe_step(&state, *step, next.now));
             }
             state = next;
         }
@@ -43,7 +43,7 @@ impl UntimedScenario {
         let wire = |place: u8| &before.wires[usize::from(place)];
         match step {
             SearchStep::Begin { client, start, .. } => {
-                let start = self.callers[usize::from(client)].start[usize::from(start)];
+                let start = self.clients[usize::from(client)].start[usize::from(start)];
                 let at = &self.plan.addresses.entry(start).host;
                 format!("{} starts at {at}", self.client(client))
             }
@@ -85,9 +85,9 @@ impl UntimedScenario {
 
     /// Returns the scenario's client that corresponds to a client of the exploration.
     fn client_id(&self, client: u8) -> ClientId {
-        let group = self.callers[usize::from(client)].group;
+        let group = self.clients[usize::from(client)].group;
         let before = self.plan.groups[..group].iter().map(|group| group.count);
-        let matching = self.callers[..usize::from(client)].iter();
+        let matching = self.clients[..usize::from(client)].iter();
         let place = matching.filter(|caller| caller.group == group).count();
         ClientId(before.sum::<u32>() + place as u32)
     }

@@ -44,8 +44,8 @@ mod interned;
 mod model;
 mod output;
 mod report;
+mod scenario;
 mod search;
-mod setting;
 mod state;
 mod step;
 #[cfg(test)]

@@ -10,7 +10,7 @@ use rebound_sim::valkey::{NodeId, Server, WriteId};
 use stateright::{Model, Property};
 
 use crate::interned::Interned;
-use crate::setting::{MAX_WRITES, START_TIME, UntimedScenario};
+use crate::scenario::{MAX_WRITES, START_TIME, UntimedScenario};
 use crate::state::{ClientSnapshot, ConfiguredServer, FaultBudget, NodeSnapshot, SystemState};
 use crate::step::SearchStep;
 use crate::transition::{StateTransition, TransitionBuffers, TransitionEvent};
@@ -19,7 +19,7 @@ use crate::wire::{ConnectionDirection, ExploredConnection};
 
 /// The state space of a scenario within bounds.
 pub(crate) struct Exploration {
-    pub setting: UntimedScenario,
+    pub scenario: UntimedScenario,
     scratch: Mutex<TransitionBuffers>,
     /// A bit for each check whose first violation has been reported.
     known: AtomicU8,
@@ -36,13 +36,13 @@ impl Exploration {
     /// Creates the model. The search ends once `halt` is set, which the model itself does after
     /// `most` states.
     pub(crate) fn new(
-        setting: UntimedScenario,
+        scenario: UntimedScenario,
         checks: &[CheckId],
         halt: &Arc<AtomicBool>,
         most: u64,
     ) -> Exploration {
         Exploration {
-            setting,
+            scenario,
             scratch: Mutex::default(),
             known: AtomicU8::new(0),
             checks: checks.to_vec(),
@@ -59,7 +59,7 @@ impl Exploration {
 
     /// Returns the initial state, in which the replicas are synchronized and no client has started.
     pub(crate) fn first(&self) -> SystemState {
-        let UntimedScenario { plan, bounds, .. } = &self.setting;
+        let UntimedScenario { plan, bounds, .. } = &self.scenario;
         let node = |(index, node): (usize, &rebound_sim::scenario::NodePlan)| {
             let id = NodeId(index as u16);
             let mut server = Server::new(id);
@@ -73,21 +73,21 @@ impl Exploration {
             }
         };
         let nodes = plan.nodes.iter().enumerate().map(node).collect();
-        let writes = MAX_WRITES / self.setting.callers.len().max(1) as u32;
-        let caller = |index: usize| ClientSnapshot {
+        let writes = MAX_WRITES / self.scenario.clients.len().max(1) as u32;
+        let explored = |index: usize| ClientSnapshot {
             client: Interned::new(Client::new(ClientId(index as u32))),
             begun: false,
             left: false,
             program: 0,
             next_write: WriteId(index as u32 * writes),
         };
-        let callers = (0..self.setting.callers.len()).map(caller).collect();
+        let clients = (0..self.scenario.clients.len()).map(explored).collect();
         let left = FaultBudget {
             losses: bounds.losses,
             crashes: bounds.crashes,
             waits: bounds.waits,
         };
-        let mut state = SystemState::new(nodes, callers, left);
+        let mut state = SystemState::new(nodes, clients, left);
         self.transition(&mut state, |transition| transition.start(START_TIME));
         state
     }
@@ -127,7 +127,7 @@ impl Exploration {
 
     fn transition(&self, state: &mut SystemState, act: impl FnOnce(&mut StateTransition<'_>)) {
         act(&mut StateTransition::new(
-            &self.setting,
+            &self.scenario,
             &mut self.scratch(),
             state,
         ));
@@ -136,16 +136,16 @@ impl Exploration {
     /// Adds the steps that start a client. By symmetry, only the first waiting client of a group
     /// may start.
     fn start_steps(&self, state: &SystemState, steps: &mut Vec<SearchStep>) {
-        let callers = &self.setting.callers;
-        for (index, caller) in callers.iter().enumerate() {
+        let clients = &self.scenario.clients;
+        for (index, explored) in clients.iter().enumerate() {
             let first = index == 0
-                || callers[index - 1].group != caller.group
-                || state.callers[index - 1].begun;
-            if state.callers[index].begun || !first {
+                || clients[index - 1].group != explored.group
+                || state.clients[index - 1].begun;
+            if state.clients[index].begun || !first {
                 continue;
             }
-            let programs = (caller.specs.len() as u32).pow(self.setting.bounds.commands.into());
-            for start in 0..caller.start.len() as u8 {
+            let programs = (explored.specs.len() as u32).pow(self.scenario.bounds.commands.into());
+            for start in 0..explored.start.len() as u8 {
                 steps.extend((0..programs).map(|program| SearchStep::Begin {
                     client: index as u8,
                     start,
@@ -183,7 +183,7 @@ impl Model for Exploration {
             }
         }
         self.start_steps(state, steps);
-        if usize::from(state.steps) < self.setting.steps.len() {
+        if usize::from(state.steps) < self.scenario.steps.len() {
             steps.push(SearchStep::Scripted);
         }
         let down = |node: &NodeId| !state.nodes[usize::from(node.0)].up;
@@ -192,7 +192,7 @@ impl Model for Exploration {
             nodes
                 .clone()
                 .filter(down)
-                .filter(|node| self.setting.may_return(*node))
+                .filter(|node| self.scenario.may_return(*node))
                 .map(SearchStep::Restart),
         );
         let idle = steps.is_empty();
@@ -224,7 +224,7 @@ impl Model for Exploration {
         let next = self.after(last, step);
         Some(format!(
             "{}\n{next:?}",
-            self.setting.describe_step(last, step, next.now)
+            self.scenario.describe_step(last, step, next.now)
         ))
     }
 

@@ -4,7 +4,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::results::CheckId;
 use serde_json::{Map, Value, json};
 
-use crate::setting::{START_TIME, ScriptedStep};
+use crate::scenario::{START_TIME, ScriptedStep};
 use crate::step::SearchStep;
 use crate::timed_run::TimedInterleaving;
 use crate::wire::ConnectionOpener;
@@ -15,7 +15,7 @@ const LATENCY: Duration = Duration::micros(50);
 impl TimedInterleaving<'_> {
     /// Returns the scenario with the steps at their times.
     pub(crate) fn scenario(&self, check: CheckId) -> Value {
-        let (plan, behaviour) = (&self.setting.plan, self.setting.behaviour);
+        let (plan, behaviour) = (&self.scenario.plan, self.scenario.behaviour);
         let written = &plan.written;
         let mut fields = plan.runnable_fields();
         for left in ["faults", "tie_break", "choices"] {
@@ -38,7 +38,7 @@ impl TimedInterleaving<'_> {
         // The run ends as early as it can, because its clients may bounce forever.
         let last = self.times.last().copied().unwrap_or(START_TIME);
         let more = if check == CheckId::StuckClient {
-            self.setting.stuck_after
+            self.scenario.stuck_after
         } else {
             Duration::secs(1)
         };
@@ -57,25 +57,25 @@ impl TimedInterleaving<'_> {
             let SearchStep::Begin { client, start, .. } = *step else {
                 continue;
             };
-            let caller = &self.setting.callers[usize::from(client)];
-            let plan = &self.setting.plan;
-            let start = caller.start[usize::from(start)];
+            let explored = &self.scenario.clients[usize::from(client)];
+            let plan = &self.scenario.plan;
+            let start = explored.start[usize::from(start)];
             let mut group = Map::new();
             group.insert("name".to_owned(), json!(self.names[usize::from(client)]));
             group.insert("start".to_owned(), json!(plan.addresses.entry(start).host));
             group.insert("arrive".to_owned(), json!(at.since(Time::ZERO)));
-            let given = &written["clients"][caller.group];
+            let given = &written["clients"][explored.group];
             if let Some(policy) = given.get("policy") {
                 group.insert("policy".to_owned(), policy.clone());
             }
             let mut workload = given.get("workload").cloned().unwrap_or_else(|| json!({}));
-            workload["commands"] = json!(self.setting.bounds.commands);
+            workload["commands"] = json!(self.scenario.bounds.commands);
             workload["keys"] = json!(1);
             workload["own_keys"] = json!(false);
             workload["pipeline"] = json!(1);
             workload["connections"] = json!(1);
             workload["pace"] = json!({"closed": {"workers": 1, "think": "0"}});
-            let mix = plan.groups[caller.group].workload.mix;
+            let mix = plan.groups[explored.group].workload.mix;
             let mix = serde_json::to_value(mix).unwrap_or_default();
             let each = mix.as_object().into_iter().flatten();
             let each = each.filter(|(_, share)| **share != json!(0));
@@ -88,10 +88,10 @@ impl TimedInterleaving<'_> {
     }
 
     fn timeline(&self, written: &Value) -> Value {
-        let mut steps = self.setting.steps.iter();
+        let mut steps = self.scenario.steps.iter();
         let mut items = Vec::new();
         for (index, (step, at)) in self.path.steps.iter().zip(&self.times).enumerate() {
-            let name = |node| self.setting.plan.node_name(node);
+            let name = |node| self.scenario.plan.node_name(node);
             let done = match *step {
                 SearchStep::Scripted => match steps.next() {
                     Some((item, ScriptedStep::Operator(..))) => {

@@ -20,7 +20,7 @@ use stateright::{Checker, Model};
 use crate::bounds::{ExplorationBounds, RequestedBounds};
 use crate::model::Exploration;
 use crate::report::{CheckVerdict, Counterexample, EarlySearchStop, ExploreReport, SearchLimit};
-use crate::setting::UntimedScenario;
+use crate::scenario::UntimedScenario;
 use crate::step::SearchStep;
 use crate::timed_run::confirm;
 
@@ -86,10 +86,10 @@ pub fn explore(
     let mut found: Vec<(CheckId, Counterexample)> = Vec::new();
     let mut last = None;
     for bounds in options.asked.sequence() {
-        let setting = match UntimedScenario::new(&options.plan, options.behaviour, bounds) {
+        let scenario = match UntimedScenario::new(&options.plan, options.behaviour, bounds) {
             // These bounds are too large, so the previous result stands.
             Err(_) if last.is_some() => break,
-            setting => setting.map_err(Error::Input)?,
+            scenario => scenario.map_err(Error::Input)?,
         };
         let open: Vec<CheckId> = (wanted.iter().copied())
             .filter(|check| found.iter().all(|(other, _)| other != check))
@@ -97,7 +97,7 @@ pub fn explore(
         if open.is_empty() {
             break;
         }
-        let searched = search(options, setting, &open, observer)?;
+        let searched = search(options, scenario, &open, observer)?;
         let complete = searched.stopped.is_none();
         // A complete search of smaller bounds says more than a partial search of larger ones.
         if !complete && last.is_some() {
@@ -151,14 +151,14 @@ pub fn browse<E: From<Error>>(
     ready: impl FnOnce() -> Result<(), E>,
 ) -> Result<Infallible, E> {
     let bounds = options.asked.sequence()[0];
-    let setting =
+    let scenario =
         UntimedScenario::new(&options.plan, options.behaviour, bounds).map_err(Error::Input)?;
-    let checks: Vec<CheckId> = setting.checks().collect();
+    let checks: Vec<CheckId> = scenario.checks().collect();
     let here = (Ipv4Addr::LOCALHOST, port);
     let taken = |error| Error::Input(format!("port {port} cannot be opened: {error}"));
     drop(TcpListener::bind(here).map_err(taken)?);
     ready()?;
-    let all = Exploration::new(setting, &checks, &Arc::default(), u64::MAX);
+    let all = Exploration::new(scenario, &checks, &Arc::default(), u64::MAX);
     let _ = all.checker().serve(here);
     Err(Error::Stopped.into())
 }
@@ -166,13 +166,13 @@ pub fn browse<E: From<Error>>(
 /// Searches all interleavings within one set of bounds.
 fn search(
     options: &ExploreOptions,
-    setting: UntimedScenario,
+    scenario: UntimedScenario,
     checks: &[CheckId],
     observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<SearchOutcome, Error> {
-    let bounds = setting.bounds;
+    let bounds = scenario.bounds;
     let halt = Arc::new(AtomicBool::new(false));
-    let exploration = Exploration::new(setting, checks, &halt, options.most_states);
+    let exploration = Exploration::new(scenario, checks, &halt, options.most_states);
     // With one thread the search is deterministic, and its first counterexample is a shortest one.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
@@ -238,7 +238,7 @@ fn counterexample(
         None => None,
     };
     Ok(Counterexample {
-        bounds: model.setting.bounds,
+        bounds: model.scenario.bounds,
         steps: model.describe_steps(steps),
         run,
     })

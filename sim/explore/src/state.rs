@@ -71,7 +71,7 @@ impl FaultBudget {
 pub(crate) struct SystemState {
     pub(crate) now: Time,
     pub(crate) nodes: Vec<NodeSnapshot>,
-    pub(crate) callers: Vec<ClientSnapshot>,
+    pub(crate) clients: Vec<ClientSnapshot>,
     pub(crate) wires: Vec<ExploredConnection>,
     /// The connection attempts that will fail: the time, the client and its slot.
     pub(crate) failing: Vec<(Time, u8, ConnSlot)>,
@@ -95,13 +95,13 @@ pub(crate) struct SystemState {
 impl SystemState {
     pub(crate) fn new(
         nodes: Vec<NodeSnapshot>,
-        callers: Vec<ClientSnapshot>,
+        clients: Vec<ClientSnapshot>,
         left: FaultBudget,
     ) -> SystemState {
         SystemState {
             now: Time::ZERO,
             nodes,
-            callers,
+            clients,
             wires: Vec::new(),
             failing: Vec::new(),
             snapshots: Interned::new(Snapshots::default()),
@@ -124,7 +124,7 @@ impl SystemState {
             depth: _,
             now,
             nodes,
-            callers,
+            clients,
             wires,
             failing,
             snapshots,
@@ -141,15 +141,15 @@ impl SystemState {
             let process = node.process.seal(&mut interned.processes);
             (process, node.up).hash(&mut hasher);
         }
-        for caller in callers {
-            let client = caller.client.seal(&mut interned.clients);
+        for snapshot in clients {
+            let client = snapshot.client.seal(&mut interned.clients);
             let ClientSnapshot {
                 client: _,
                 begun,
                 left,
                 program,
                 next_write,
-            } = caller;
+            } = snapshot;
             (client, begun, left, program, next_write).hash(&mut hasher);
         }
         for wire in wires {

@@ -13,8 +13,8 @@ use stateright::{Checker, Model};
 use crate::bounds::{ExplorationBounds, RequestedBounds};
 use crate::model::Exploration;
 use crate::report::ExploreReport;
+use crate::scenario::UntimedScenario;
 use crate::search::{ExploreOptions, explore};
-use crate::setting::UntimedScenario;
 
 /// The state limit of a search.
 const MOST: u64 = 20_000;
@@ -130,11 +130,11 @@ fn found(
     reduced: bool,
 ) -> (Vec<&'static str>, usize) {
     let behaviour = behaviour_named(behaviour).expect("a behaviour");
-    let mut setting = UntimedScenario::new(&plan(name), behaviour, bounds).expect("explorable");
-    setting.reduced = reduced;
-    let checks: Vec<CheckId> = setting.checks().collect();
+    let mut scenario = UntimedScenario::new(&plan(name), behaviour, bounds).expect("explorable");
+    scenario.reduced = reduced;
+    let checks: Vec<CheckId> = scenario.checks().collect();
     let halt = Arc::default();
-    let all = Exploration::new(setting, &checks, &halt, 200_000);
+    let all = Exploration::new(scenario, &checks, &halt, 200_000);
     let checker = all.checker().spawn_bfs().join();
     assert!(!halt.load(Ordering::Relaxed), "{name}: all of them");
     let mut found: Vec<&str> = checker.discoveries().into_keys().collect();

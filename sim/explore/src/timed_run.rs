@@ -18,7 +18,7 @@ use rebound_sim::valkey::Message;
 use serde_json::Value;
 
 use crate::model::Exploration;
-use crate::setting::{START_TIME, UntimedScenario};
+use crate::scenario::{START_TIME, UntimedScenario};
 use crate::state::SystemState;
 use crate::step::SearchStep;
 use crate::transition::TransitionEvent;
@@ -59,7 +59,7 @@ pub(crate) fn confirm(
 ) -> Option<Value> {
     let path = exploration.path(steps);
     GAPS.iter().find_map(|gap| {
-        let timing = TimedInterleaving::new(&exploration.setting, &path, *gap);
+        let timing = TimedInterleaving::new(&exploration.scenario, &path, *gap);
         let mut scenario = timing.scenario(check);
         let choices = timing.choices(&scenario)?;
         let (report, _) = follow(&mut runner(&scenario, MAX_EVENTS)?, &choices)?;
@@ -146,7 +146,7 @@ struct PlannedSegmentArrival {
 }
 
 pub(crate) struct TimedInterleaving<'t> {
-    pub setting: &'t UntimedScenario,
+    pub scenario: &'t UntimedScenario,
     pub path: &'t Interleaving,
     pub times: Vec<Time>,
     /// The group name of each client that starts.
@@ -155,7 +155,7 @@ pub(crate) struct TimedInterleaving<'t> {
 
 impl<'t> TimedInterleaving<'t> {
     fn new(
-        setting: &'t UntimedScenario,
+        scenario: &'t UntimedScenario,
         path: &'t Interleaving,
         gap: Duration,
     ) -> TimedInterleaving<'t> {
@@ -165,14 +165,14 @@ impl<'t> TimedInterleaving<'t> {
             last
         });
         let times = times.collect();
-        let mut names = vec![None; setting.callers.len()];
+        let mut names = vec![None; scenario.clients.len()];
         for step in &path.steps {
             if let SearchStep::Begin { client, .. } = *step {
                 let client = usize::from(client);
-                let group = setting.callers[client].group;
-                let name = &setting.plan.groups[group].name;
-                let first = setting
-                    .callers
+                let group = scenario.clients[client].group;
+                let name = &scenario.plan.groups[group].name;
+                let first = scenario
+                    .clients
                     .iter()
                     .position(|caller| caller.group == group);
                 names[client] = Some(match client - first.unwrap_or(client) {
@@ -182,7 +182,7 @@ impl<'t> TimedInterleaving<'t> {
             }
         }
         TimedInterleaving {
-            setting,
+            scenario,
             path,
             times,
             names,
@@ -215,8 +215,8 @@ impl<'t> TimedInterleaving<'t> {
             else {
                 continue;
             };
-            let kinds = self.setting.callers[usize::from(client)].specs.len() as u32;
-            for number in 1..=u32::from(self.setting.bounds.commands) {
+            let kinds = self.scenario.clients[usize::from(client)].specs.len() as u32;
+            for number in 1..=u32::from(self.scenario.bounds.commands) {
                 if program % kinds > 0 {
                     let name = ChoiceName {
                         subject: self.client(client),
@@ -358,7 +358,7 @@ impl<'t> TimedInterleaving<'t> {
             subject: format!(
                 "{}>{}",
                 self.host_name(opener),
-                self.setting.plan.node_name(to)
+                self.scenario.plan.node_name(to)
             ),
             what: what.to_owned(),
             part: Some(part as u32 + 1),
@@ -374,15 +374,15 @@ impl<'t> TimedInterleaving<'t> {
             ConnectionOpener::Client(client, _) => {
                 let begun = self.path.begun.iter();
                 let index = begun.take_while(|other| **other != client).count();
-                HostId(self.setting.plan.nodes.len() as u32 + index as u32)
+                HostId(self.scenario.plan.nodes.len() as u32 + index as u32)
             }
         }
     }
 
     fn host_name(&self, host: HostId) -> String {
-        let nodes = self.setting.plan.nodes.len() as u32;
+        let nodes = self.scenario.plan.nodes.len() as u32;
         match host.0.checked_sub(nodes) {
-            None => self.setting.plan.nodes[host.0 as usize].name.clone(),
+            None => self.scenario.plan.nodes[host.0 as usize].name.clone(),
             Some(index) => self.client(self.path.begun[index as usize]),
         }
     }

@@ -6,7 +6,7 @@ use rebound_sim::client::Input;
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{FailoverState, Message, NodeId, WriteId};
 
-use crate::setting::MAX_WRITES;
+use crate::scenario::MAX_WRITES;
 use crate::state::{ClientSnapshot, NodeSnapshot, SystemState};
 use crate::transition::StateTransition;
 use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
@@ -22,19 +22,19 @@ impl SystemState {
 
     fn has_open_commands(&self) -> bool {
         let open =
-            |caller: &ClientSnapshot| !caller.left && caller.client.get().open_commands() > 0;
-        self.callers.iter().any(open)
+            |snapshot: &ClientSnapshot| !snapshot.left && snapshot.client.get().open_commands() > 0;
+        self.clients.iter().any(open)
     }
 
     /// Returns the earliest timer of any process.
     fn next_timer(&self) -> Time {
         let nodes = self.nodes.iter().filter(|node| node.up);
         let nodes = nodes.map(|node| node.process.get().server.next_wake());
-        let callers = self.callers.iter();
-        let callers = callers.filter(|caller| caller.begun && !caller.left);
-        let callers = callers.map(|caller| caller.client.get().next_due());
+        let clients = self.clients.iter();
+        let clients = clients.filter(|snapshot| snapshot.begun && !snapshot.left);
+        let clients = clients.map(|snapshot| snapshot.client.get().next_due());
         let failing = self.failing.iter().map(|(at, ..)| *at);
-        let timers = nodes.chain(callers).chain(failing);
+        let timers = nodes.chain(clients).chain(failing);
         timers.min().unwrap_or(Time::NEVER)
     }
 }
@@ -75,9 +75,9 @@ impl StateTransition<'_> {
             }
         }
         self.fail_due_connects();
-        for client in 0..self.state.callers.len() {
-            let caller = &self.state.callers[client];
-            if caller.begun && !caller.left && caller.client.get().next_due() <= now {
+        for client in 0..self.state.clients.len() {
+            let snapshot = &self.state.clients[client];
+            if snapshot.begun && !snapshot.left && snapshot.client.get().next_due() <= now {
                 self.call(client as u8, Input::Wake);
             }
         }
@@ -114,7 +114,7 @@ impl StateTransition<'_> {
     /// equivalent to delaying its consequences. This does not hold while a timer or a fault could
     /// still intervene.
     pub(crate) fn commuting_delivery(&self) -> Option<(usize, ConnectionDirection)> {
-        if !self.setting.reduced || !self.state.left.is_spent() {
+        if !self.scenario.reduced || !self.state.left.is_spent() {
             return None;
         }
         let find = |(index, wire): (usize, &ExploredConnection)| {
@@ -156,14 +156,14 @@ impl StateTransition<'_> {
         let now = self.state.now;
         let since = self.state.several_since.take().unwrap_or(now);
         self.state.several_since = (primaries > 1).then_some(since);
-        let allowed = self.setting.plan.checks.two_primaries.allowed_for;
+        let allowed = self.scenario.plan.checks.two_primaries.allowed_for;
         let too_long = |since| allowed == Duration::ZERO || now.since(since) > allowed;
         if self.state.several_since.is_some_and(too_long) {
             self.state.broken.add(CheckId::TwoPrimaries);
         }
         let in_flight = self.state.wires.iter().any(|wire| wire.is_busy());
         let has_pending_steps = self.state.now < self.state.until && self.state.is_unfinished();
-        if in_flight || has_pending_steps || self.setting.has_pending_steps(self.state) {
+        if in_flight || has_pending_steps || self.scenario.has_pending_steps(self.state) {
             return;
         }
         if self.state.several_since.is_some() {

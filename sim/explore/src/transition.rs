@@ -12,7 +12,7 @@ use rebound_sim::valkey::{
     MessagePayloads, NodeId, RandomSource, Request, RequestTag, Server, StartMode,
 };
 
-use crate::setting::{ScriptedStep, UntimedScenario};
+use crate::scenario::{ScriptedStep, UntimedScenario};
 use crate::state::{ConfiguredServer, InternTables, NodeSnapshot, SystemState};
 use crate::step::SearchStep;
 use crate::wire::{
@@ -76,7 +76,7 @@ impl RandomSource for DefaultChoices {
 
 /// A step in progress.
 pub(crate) struct StateTransition<'m> {
-    pub setting: &'m UntimedScenario,
+    pub scenario: &'m UntimedScenario,
     pub scratch: &'m mut TransitionBuffers,
     pub state: &'m mut SystemState,
     /// Inputs that clients receive within this step.
@@ -89,12 +89,12 @@ pub(crate) struct StateTransition<'m> {
 
 impl<'m> StateTransition<'m> {
     pub(crate) fn new(
-        setting: &'m UntimedScenario,
+        scenario: &'m UntimedScenario,
         scratch: &'m mut TransitionBuffers,
         state: &'m mut SystemState,
     ) -> StateTransition<'m> {
         StateTransition {
-            setting,
+            scenario,
             scratch,
             state,
             client_inputs: VecDeque::new(),
@@ -120,7 +120,7 @@ impl<'m> StateTransition<'m> {
                 true
             }
             SearchStep::Scripted => {
-                let (_, step) = self.setting.steps[usize::from(self.state.steps)].clone();
+                let (_, step) = self.scenario.steps[usize::from(self.state.steps)].clone();
                 self.state.steps += 1;
                 self.run_scripted(step);
                 true
@@ -142,7 +142,7 @@ impl<'m> StateTransition<'m> {
         };
         self.settle();
         if chosen {
-            self.state.until = self.state.now + self.setting.stuck_after;
+            self.state.until = self.state.now + self.scenario.stuck_after;
         }
         self.check_properties();
         self.canonicalise();
@@ -157,8 +157,8 @@ impl<'m> StateTransition<'m> {
                 server.canonicalize(now, config);
             }
         }
-        for (caller, own) in self.state.callers.iter_mut().zip(&self.setting.callers) {
-            if let Some(client) = caller.client.if_changed() {
+        for (snapshot, own) in self.state.clients.iter_mut().zip(&self.scenario.clients) {
+            if let Some(client) = snapshot.client.if_changed() {
                 client.canonicalize(&own.specs[0]);
             }
         }
@@ -221,19 +221,22 @@ impl<'m> StateTransition<'m> {
         let ConfiguredServer { server, config } =
             self.state.nodes[usize::from(node.0)].process.make_mut();
         let scratch = &mut *self.scratch;
+        // Snapshots in transit belong to the state that the search branches on, so the payloads hold
+        // them only during the turn.
+        let snapshots = self.state.snapshots.make_mut();
+        std::mem::swap(&mut scratch.payloads.snapshots, snapshots);
         let mut chance = DefaultChoices;
         let mut turn = scratch.payloads.turn(
             self.state.now,
             config,
-            self.setting.behaviours[usize::from(node.0)],
-            &self.setting.plan.addresses,
+            self.scenario.behaviours[usize::from(node.0)],
+            &self.scenario.plan.addresses,
             &mut chance,
             &mut scratch.node_effects,
         );
         turn.pops_until = self.state.until;
-        // A snapshot in transit is part of the state that the search branches on.
-        turn.snapshots = self.state.snapshots.make_mut();
         act(server, &mut turn);
+        std::mem::swap(&mut scratch.payloads.snapshots, snapshots);
     }
 
     /// Applies a server's effects.
@@ -261,7 +264,7 @@ impl<'m> StateTransition<'m> {
             Effect::Dial(link, to) => {
                 let opener = ConnectionOpener::Node(node, link);
                 let host = HostId(node.0.into());
-                let made = (self.setting.plan.addresses.node(to))
+                let made = (self.scenario.plan.addresses.node(to))
                     .is_some_and(|to| self.connect(opener, host, to));
                 let input = if made {
                     Input::LinkConnected(link)
@@ -488,7 +491,7 @@ impl<'m> StateTransition<'m> {
     }
 
     fn boot(&mut self, node: NodeId, start: StartMode) {
-        let primary = self.setting.plan.nodes[usize::from(node.0)].replica_of;
+        let primary = self.scenario.plan.nodes[usize::from(node.0)].replica_of;
         self.with_turn(node, |server, turn| {
             server.boot(primary.map(AddressBook::of), start, turn);
         });
@@ -517,7 +520,7 @@ impl<'m> StateTransition<'m> {
             self.effect(node, effect);
         }
         self.run_until(begins);
-        self.state.until = begins + self.setting.stuck_after;
+        self.state.until = begins + self.scenario.stuck_after;
         self.state.seal(&mut self.scratch.interned);
     }
 }

@@ -126,7 +126,7 @@ fn row_lines(
     width: usize,
     palette: Palette,
 ) -> Vec<Line<'static>> {
-    let who = if width < ROOMY_WIDTH {
+    let subject = if width < ROOMY_WIDTH {
         format!("{} ", row.line.who)
     } else {
         let widest = app.recording().names().width();
@@ -145,7 +145,7 @@ fn row_lines(
     };
     let text = StyledText::new(strong, format!("{} ", row.mark))
         .with(faint, format!("{:>9} ", instant(row.line.at_ns)))
-        .with(strong, who)
+        .with(strong, subject)
         .with(words, row.line.words.clone());
     if row.here {
         let mut lines = text.wrap(width, 2, palette);

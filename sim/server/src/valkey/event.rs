@@ -6,7 +6,7 @@ use crate::valkey::{
 };
 use rebound_engine::{Duration, hashed};
 use rebound_net::HostId;
-use strum::IntoStaticStr;
+use strum::{IntoStaticStr, VariantArray};
 
 /// The outcome of a command's passage through the gates.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ hashed!(
 );
 
 /// The reason for a change of the failover state.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray)]
 pub enum FailoverEnd {
     /// The failover advanced normally.
     Underway,
@@ -47,19 +47,10 @@ pub enum FailoverEnd {
     Forced,
 }
 
-hashed!(
-    enum FailoverEnd {
-        Underway,
-        Success,
-        Aborted,
-        TimedOut,
-        Rejected,
-        Forced,
-    }
-);
+hashed!(list FailoverEnd::VARIANTS);
 
 /// A node's view of the cluster's health (`cluster_state`).
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 #[repr(u8)]
 pub enum ClusterHealth {
     /// The cluster is up.
@@ -73,18 +64,11 @@ pub enum ClusterHealth {
     InMinority,
 }
 
-hashed!(
-    enum ClusterHealth {
-        Ok,
-        Starting,
-        NotCovered,
-        InMinority,
-    }
-);
+hashed!(list ClusterHealth::VARIANTS);
 
 /// The reason why a primary refuses a vote (`clusterSendFailoverAuthIfNeeded`, 8.0.1,
 /// cluster_legacy.c:4286).
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 #[repr(u8)]
 pub enum VoteRefusal {
     /// The request's epoch is older than the voter's current epoch.
@@ -103,17 +87,7 @@ pub enum VoteRefusal {
     JustStarted,
 }
 
-hashed!(
-    enum VoteRefusal {
-        OldEpoch,
-        AlreadyVoted,
-        NotAReplica,
-        PrimaryIsUp,
-        VotedLately,
-        OldSlots,
-        JustStarted,
-    }
-);
+hashed!(list VoteRefusal::VARIANTS);
 
 impl VoteRefusal {
     /// Returns the reason as a clause for reports.
@@ -146,7 +120,7 @@ impl VoteRefusal {
 
 /// The reason why a replica cannot fail over (`clusterLogCantFailover`, 8.0.1, cluster_legacy.c).
 /// Waiting for the delay or for votes is omitted, because the election events show it.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 #[repr(u8)]
 pub enum CannotFailOver {
     /// It was disconnected from its primary for longer than `cluster-replica-validity-factor`
@@ -156,12 +130,7 @@ pub enum CannotFailOver {
     Expired,
 }
 
-hashed!(
-    enum CannotFailOver {
-        DataTooOld,
-        Expired,
-    }
-);
+hashed!(list CannotFailOver::VARIANTS);
 
 impl CannotFailOver {
     /// Returns the reason as a clause for reports.
@@ -176,7 +145,7 @@ impl CannotFailOver {
 }
 
 /// The reason why a replica abandons a scheduled or running election and starts another at once.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 #[repr(u8)]
 pub enum ElectionReset {
     /// Another node has the election's epoch or a later one.
@@ -187,13 +156,7 @@ pub enum ElectionReset {
     Refused,
 }
 
-hashed!(
-    enum ElectionReset {
-        EpochTaken,
-        ManualFailover,
-        Refused,
-    }
-);
+hashed!(list ElectionReset::VARIANTS);
 
 impl ElectionReset {
     /// Returns the reason as a clause for reports.
@@ -207,7 +170,7 @@ impl ElectionReset {
 }
 
 /// The way a manual failover ends on a node.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 #[repr(u8)]
 pub enum ManualFailoverEnd {
     /// It completed, or another one replaced it.
@@ -216,12 +179,7 @@ pub enum ManualFailoverEnd {
     TimedOut,
 }
 
-hashed!(
-    enum ManualFailoverEnd {
-        Over,
-        TimedOut,
-    }
-);
+hashed!(list ManualFailoverEnd::VARIANTS);
 
 /// A cluster event, from the viewpoint of one node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -389,7 +347,7 @@ pub struct SlotClaim {
 
 /// A node's decision on a `PSYNC` request (`primaryTryPartialResynchronization`, 8.0.1,
 /// replication.c:830).
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "kebab-case")]
 #[repr(u8)]
 pub enum Resync {
@@ -407,16 +365,7 @@ pub enum Resync {
     NotInBacklog,
 }
 
-hashed!(
-    enum Resync {
-        Partial,
-        NoHistory,
-        OtherHistory,
-        AheadOfHistory,
-        NoBacklog,
-        NotInBacklog,
-    }
-);
+hashed!(list Resync::VARIANTS);
 
 impl Resync {
     /// Returns the name under which reports count the decision.
@@ -440,7 +389,7 @@ impl Resync {
 }
 
 /// The source of the data that a server loads.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 #[repr(u8)]
 pub enum LoadedFrom {
     /// Its own disk, at startup.
@@ -449,12 +398,7 @@ pub enum LoadedFrom {
     Primary,
 }
 
-hashed!(
-    enum LoadedFrom {
-        Disk,
-        Primary,
-    }
-);
+hashed!(list LoadedFrom::VARIANTS);
 
 /// An event in the life of a server process.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

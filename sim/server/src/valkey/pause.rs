@@ -1,7 +1,7 @@
 //! The pause table: the paused actions and end time for each purpose (8.0.1, networking.c:4484–4600
 //! and server.h:585).
 
-use crate::valkey::{PauseKind, RedisRules};
+use crate::valkey::{Flags, PauseKind, RedisRules};
 use rebound_engine::{Duration, Time};
 
 /// The reason for a pause.
@@ -169,6 +169,12 @@ impl PauseTable {
     #[inline]
     pub fn writes(&self) -> bool {
         self.current.0 & PausedActions::CLIENT_WRITE != 0
+    }
+
+    /// Returns whether the pause holds back a command with these flags.
+    #[inline]
+    pub(crate) fn postpones(&self, flags: Flags) -> bool {
+        self.all() || (self.writes() && flags.any(Flags::WRITE.with(Flags::MAY_REPLICATE)))
     }
 
     /// Returns whether traffic to replicas (GETACK) is paused.

@@ -207,42 +207,27 @@ hashed!(
 impl ReplOp {
     /// Returns the client write that the operation replicates, if any.
     pub const fn write(self) -> Option<WriteId> {
-        match self {
-            ReplOp::Set(_, write)
-            | ReplOp::Incr(_, write)
-            | ReplOp::Del(_, write)
-            | ReplOp::LPush(_, write)
-            | ReplOp::LPop(_, write)
-            | ReplOp::RPush(_, write)
-            | ReplOp::XAdd(_, write)
-            | ReplOp::FlushAll(write) => Some(write),
-            ReplOp::Ping
-            | ReplOp::GetAck
-            | ReplOp::Publish(..)
-            | ReplOp::HandOver(_)
-            | ReplOp::HandOverOff
-            | ReplOp::TakeOver(_)
-            | ReplOp::ImportBegins(_)
-            | ReplOp::Import(..)
-            | ReplOp::ImportEnds(_)
-            | ReplOp::ExpireAt(..)
-            | ReplOp::Expired(_) => None,
-        }
+        self.key_and_write().1
     }
 
     /// Returns the key that the operation changes.
     #[inline]
     pub const fn key(self) -> Option<u32> {
+        self.key_and_write().0
+    }
+
+    #[inline(always)]
+    const fn key_and_write(self) -> (Option<u32>, Option<WriteId>) {
         match self {
-            ReplOp::Set(key, _)
-            | ReplOp::Incr(key, _)
-            | ReplOp::Del(key, _)
-            | ReplOp::LPush(key, _)
-            | ReplOp::LPop(key, _)
-            | ReplOp::RPush(key, _)
-            | ReplOp::XAdd(key, _)
-            | ReplOp::ExpireAt(key, _)
-            | ReplOp::Expired(key) => Some(key),
+            ReplOp::Set(key, write)
+            | ReplOp::Incr(key, write)
+            | ReplOp::Del(key, write)
+            | ReplOp::LPush(key, write)
+            | ReplOp::LPop(key, write)
+            | ReplOp::RPush(key, write)
+            | ReplOp::XAdd(key, write) => (Some(key), Some(write)),
+            ReplOp::FlushAll(write) => (None, Some(write)),
+            ReplOp::ExpireAt(key, _) | ReplOp::Expired(key) => (Some(key), None),
             ReplOp::Ping
             | ReplOp::GetAck
             | ReplOp::Publish(..)
@@ -251,8 +236,7 @@ impl ReplOp {
             | ReplOp::TakeOver(_)
             | ReplOp::ImportBegins(_)
             | ReplOp::Import(..)
-            | ReplOp::ImportEnds(_)
-            | ReplOp::FlushAll(_) => None,
+            | ReplOp::ImportEnds(_) => (None, None),
         }
     }
 }

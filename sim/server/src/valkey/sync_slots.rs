@@ -5,6 +5,7 @@
 
 use crate::valkey::{NodeId, ReplOp, SlotRange, SnapshotId};
 use rebound_engine::hashed;
+use strum::VariantArray;
 
 /// A `CLUSTER SYNCSLOTS` subcommand.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -76,7 +77,7 @@ hashed!(
 );
 
 /// The reason why one end aborts a slot migration.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub enum MigrationFailure {
     /// The target refused.
     Refused,
@@ -98,19 +99,7 @@ pub enum MigrationFailure {
     Cancelled,
 }
 
-hashed!(
-    enum MigrationFailure {
-        Refused,
-        Disconnected,
-        Silent,
-        PauseOver,
-        Unconfirmed,
-        OwnerChanged,
-        Demoted,
-        Flushed,
-        Cancelled,
-    }
-);
+hashed!(list MigrationFailure::VARIANTS);
 
 impl MigrationFailure {
     /// Returns the reason as a clause for reports.

@@ -61,7 +61,7 @@ pub(super) enum DiagramEntryContent {
     Arrow(PendingArrow),
     Note {
         at: Time,
-        who: HostRole,
+        host: HostRole,
         label: String,
         detail: String,
         look: NoteStyle,
@@ -189,7 +189,7 @@ impl DiagramBuilder {
             let at = Time(finding.at_ns);
             let of = client.map(DiagramEntryOwner::client);
             // The operator has no column, so the note spans the diagram.
-            let who = client.map_or(HostRole::Operator, HostRole::Client);
+            let host = client.map_or(HostRole::Operator, HostRole::Client);
             let mut label = format!("FINDING: {}", finding.check.name());
             if let Some(command) = &finding.command {
                 label.push_str(&format!(", {command}"));
@@ -201,7 +201,7 @@ impl DiagramBuilder {
                 routine: false,
                 what: DiagramEntryContent::Note {
                     at,
-                    who,
+                    host,
                     label,
                     detail: finding.why.clone(),
                     look: NoteStyle::Finding,
@@ -215,7 +215,7 @@ impl DiagramBuilder {
         &mut self,
         kind: StoryKind,
         of: Option<DiagramEntryOwner>,
-        (who, look): (HostRole, NoteStyle),
+        (host, look): (HostRole, NoteStyle),
         (label, detail): (String, String),
     ) -> Option<usize> {
         if !self.filter.kinds.contains(&kind) {
@@ -225,10 +225,10 @@ impl DiagramBuilder {
         let again = self.entries.last().is_some_and(|last| match &last.what {
             DiagramEntryContent::Note {
                 at,
-                who: w,
+                host: w,
                 label: l,
                 ..
-            } => (*at, *w, l) == (self.run.at(), who, &label),
+            } => (*at, *w, l) == (self.run.at(), host, &label),
             DiagramEntryContent::Arrow(_) => false,
         });
         if again {
@@ -241,7 +241,7 @@ impl DiagramBuilder {
             routine: false,
             what: DiagramEntryContent::Note {
                 at: self.run.at(),
-                who,
+                host,
                 label,
                 detail,
                 look,
@@ -254,8 +254,8 @@ impl DiagramBuilder {
     /// comes after them.
     fn move_before_effects(&mut self, index: usize, node: NodeId) {
         let is_effect = |entry: &&DiagramEntry| match &entry.what {
-            DiagramEntryContent::Note { at, who, .. } => {
-                *at == self.run.at() && *who == HostRole::Node(node)
+            DiagramEntryContent::Note { at, host, .. } => {
+                *at == self.run.at() && *host == HostRole::Node(node)
             }
             DiagramEntryContent::Arrow(_) => false,
         };
@@ -405,7 +405,7 @@ impl Sink for DiagramBuilder {
 
     fn record(&mut self, record: &Record) {
         self.order += 1;
-        let linked = self.is_linked(&record.event);
+        let linked = matches!(record.event, Event::Node(node, _) if self.run.node(node).linked);
         self.run.observe(record);
         self.update_statuses();
         self.mark_lost();
@@ -431,8 +431,8 @@ impl Sink for DiagramBuilder {
                     } else {
                         (StoryKind::Operator, label, NoteStyle::Operator)
                     };
-                    let who = (HostRole::Sentinel(by), look);
-                    self.push_note(kind, None, who, (label, line.words));
+                    let host = (HostRole::Sentinel(by), look);
+                    self.push_note(kind, None, host, (label, line.words));
                 }
             }
             Event::Fault { kind, of, from, to } => {
@@ -443,12 +443,12 @@ impl Sink for DiagramBuilder {
                     let other = (from != to).then(|| names.host(to));
                     let (label, look) = labels::fault(kind, of, other.as_deref());
                     let owner = self.run.client_at(from).map(DiagramEntryOwner::client);
-                    let who = (names.role(from), look);
-                    let entry = self.push_note(StoryKind::Fault, owner, who, (label, line.words));
+                    let host = (names.role(from), look);
+                    let entry = self.push_note(StoryKind::Fault, owner, host, (label, line.words));
                     self.path_faults.extend(entry.map(|entry| PathFaultNote {
                         entry,
                         at: record.at,
-                        host: who.0,
+                        host: host.0,
                         what: (kind, of),
                         to: vec![to],
                     }));
@@ -525,7 +525,7 @@ impl DiagramBuilder {
             TcpEvent::Dialled { from, to, .. } => {
                 let shown = self.filter.kinds.contains(&StoryKind::Connection);
                 if let Some(line) = text.filter(|_| shown)
-                    && let Some(dial) = self.run.dial()
+                    && let Some(dial) = self.run.links.dial
                 {
                     let of = self.run.client_at(from).map(DiagramEntryOwner::client);
                     let words = ("connect".to_owned(), line.words, ArrowStyle::Connect);
@@ -545,7 +545,7 @@ impl DiagramBuilder {
                 }
             }
             TcpEvent::Delivered { .. } => {
-                let flight = self.run.arrived();
+                let flight = self.run.links.arrived;
                 if let Some(index) = flight.and_then(|flight| self.sent.get(&flight).copied()) {
                     self.mark_arrived(index);
                 }
@@ -556,8 +556,8 @@ impl DiagramBuilder {
                     let names = self.run.names();
                     let of = self.run.client_at(to).map(DiagramEntryOwner::client);
                     let label = labels::closed(&names.host(from), how);
-                    let who = (names.role(to), NoteStyle::Bad);
-                    self.push_note(StoryKind::Connection, of, who, (label, line.words));
+                    let host = (names.role(to), NoteStyle::Bad);
+                    self.push_note(StoryKind::Connection, of, host, (label, line.words));
                 }
             }
         }
@@ -585,8 +585,8 @@ impl DiagramBuilder {
             return;
         };
         let names = self.run.names();
-        let who = HostRole::Node(node);
-        match note {
+        let mut routine = false;
+        let (kind, of, look, label) = match note {
             ServerEvent::Gate {
                 peer,
                 command,
@@ -597,18 +597,16 @@ impl DiagramBuilder {
                 let label = format!("holds {}", labels::command(command, number));
                 let client = self.run.client_at(peer);
                 let of = client.map(|client| DiagramEntryOwner { client, number });
-                let who = (who, NoteStyle::Held);
-                self.push_note(StoryKind::Gate, of, who, (label, line.words));
+                (StoryKind::Gate, of, NoteStyle::Held, label)
             }
-            ServerEvent::Gate { .. } => {}
-            ServerEvent::Released { commands: 0 } => {}
+            ServerEvent::Gate { .. }
+            | ServerEvent::Released { commands: 0 }
+            | ServerEvent::Published { .. }
+            | ServerEvent::Resync { .. } => return,
             ServerEvent::Released { commands } => {
-                let label = format!(
-                    "runs {}",
-                    format::count(u64::from(commands), "held command")
-                );
-                let who = (who, NoteStyle::Held);
-                self.push_note(StoryKind::Node, None, who, (label, line.words));
+                let held = format::count(u64::from(commands), "held command");
+                let label = format!("runs {held}");
+                (StoryKind::Node, None, NoteStyle::Held, label)
             }
             ServerEvent::Role {
                 role,
@@ -617,48 +615,41 @@ impl DiagramBuilder {
                 ..
             } => {
                 let first = self.order == 1 || self.run.at() == Time::ZERO;
-                let at_start = !linked && link == LinkState::Up;
+                routine = first || (!linked && link == LinkState::Up);
                 let label = labels::role(names, role, primary, link);
-                let who = (who, NoteStyle::State);
-                let index = self.push_note(StoryKind::Node, None, who, (label, line.words));
-                if let Some(index) = index {
-                    self.entries[index].routine = first || at_start;
-                }
+                (StoryKind::Node, None, NoteStyle::State, label)
             }
             ServerEvent::Failover { state, how, .. } => {
                 let (label, look) = labels::failover(state, how);
-                let words = (label.to_owned(), line.words);
-                self.push_note(StoryKind::Node, None, (who, look), words);
+                (StoryKind::Node, None, look, label.to_owned())
             }
             ServerEvent::Cluster(what) => {
+                routine = is_routine(node, what);
                 let label = labels::cluster(names, node, what);
-                let who = (who, NoteStyle::State);
-                let index = self.push_note(StoryKind::Node, None, who, (label, line.words));
-                if let Some(index) = index {
-                    self.entries[index].routine = is_routine(node, what);
-                }
+                (StoryKind::Node, None, NoteStyle::State, label)
             }
             ServerEvent::Repeated { peer, .. } => {
                 let of = self.run.client_at(peer).map(DiagramEntryOwner::client);
                 let label = "executes a write again".to_owned();
-                let who = (who, NoteStyle::State);
-                self.push_note(StoryKind::Gate, of, who, (label, line.words));
+                (StoryKind::Gate, of, NoteStyle::State, label)
             }
-            ServerEvent::Published { .. } | ServerEvent::Resync { .. } => {}
             ServerEvent::Process(what) => {
-                let words = (labels::process(what), line.words);
-                self.push_note(StoryKind::Node, None, (who, NoteStyle::State), words);
+                let label = labels::process(what);
+                (StoryKind::Node, None, NoteStyle::State, label)
             }
             ServerEvent::Operator { command, reply, .. } => {
                 let mut label = format!("operator: {}", command.name());
                 if let Reply::Error(kind) = reply {
                     label.push_str(&format!(", -{}", kind.code()));
                 }
-                let who = (who, NoteStyle::Operator);
-                let index = self.push_note(StoryKind::Operator, None, who, (label, line.words));
-                if let Some(index) = index {
-                    self.move_before_effects(index, node);
-                }
+                (StoryKind::Operator, None, NoteStyle::Operator, label)
+            }
+        };
+        let host = HostRole::Node(node);
+        if let Some(index) = self.push_note(kind, of, (host, look), (label, line.words)) {
+            self.entries[index].routine = routine;
+            if kind == StoryKind::Operator {
+                self.move_before_effects(index, node);
             }
         }
     }
@@ -672,7 +663,7 @@ impl DiagramBuilder {
                 bounce,
                 ..
             } => {
-                let flight = self.run.redirect().and_then(|redirect| redirect.flight);
+                let flight = self.run.links.redirect.and_then(|redirect| redirect.flight);
                 if let Some(index) = flight.and_then(|flight| self.sent.remove(&flight)) {
                     let label = labels::hop(self.run.names(), hops, to, bounce);
                     let entry = &mut self.entries[index];
@@ -690,9 +681,9 @@ impl DiagramBuilder {
             ClientEvent::Ignored { command, to, .. } => {
                 if let Some(line) = text {
                     let label = format!("ignores redirect to {}", self.run.names().listener(to));
-                    let who = (HostRole::Client(client), NoteStyle::State);
+                    let host = (HostRole::Client(client), NoteStyle::State);
                     let of = Some(DiagramEntryOwner::command(client, command));
-                    self.push_note(StoryKind::Command, of, who, (label, line.words));
+                    self.push_note(StoryKind::Command, of, host, (label, line.words));
                 }
             }
             ClientEvent::Ended {
@@ -709,10 +700,10 @@ impl DiagramBuilder {
             }
             ClientEvent::SubscriptionLost { .. } => {
                 if let Some(line) = text {
-                    let who = (HostRole::Client(client), NoteStyle::State);
+                    let host = (HostRole::Client(client), NoteStyle::State);
                     let label = "loses its subscription".to_owned();
                     let of = Some(DiagramEntryOwner::client(client));
-                    self.push_note(StoryKind::Command, of, who, (label, line.words));
+                    self.push_note(StoryKind::Command, of, host, (label, line.words));
                 }
             }
             ClientEvent::Issued { .. }
@@ -721,14 +712,12 @@ impl DiagramBuilder {
         }
     }
 
-    /// Returns `true` if `event` is about a node that has been a primary or had its link up.
-    fn is_linked(&self, event: &Event) -> bool {
-        matches!(event, Event::Node(node, _) if self.run.node(*node).linked)
-    }
-
     /// Removes and returns the entry of the connection attempt that the latest record ends.
     fn dialled(&mut self) -> Option<usize> {
-        self.run.dial().and_then(|dial| self.dialled.remove(&dial))
+        self.run
+            .links
+            .dial
+            .and_then(|dial| self.dialled.remove(&dial))
     }
 
     fn add_command_end(
@@ -753,11 +742,11 @@ impl DiagramBuilder {
         }
         let (end, look) = labels::ended(outcome, took);
         let label = format!("{name} {end}");
-        let who = (HostRole::Client(of.0), look);
+        let host = (HostRole::Client(of.0), look);
         self.push_note(
             StoryKind::Command,
             Some(DiagramEntryOwner::command(of.0, of.1)),
-            who,
+            host,
             (label, detail),
         );
     }

@@ -1,7 +1,7 @@
 //! Selection and order of a diagram's columns.
 
 use super::builder::{DiagramBuilder, DiagramEntryContent};
-use super::condense::CondensedDiagramItem;
+use super::row_folding::CondensedDiagramItem;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::HostRole;
 use rebound_sim::sentinel::SentinelId;
@@ -24,7 +24,7 @@ pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedDiagramItem]) 
                     show(arrow.from);
                     show(arrow.to);
                 }
-                DiagramEntryContent::Note { who, .. } => show(*who),
+                DiagramEntryContent::Note { host, .. } => show(*host),
             },
             CondensedDiagramItem::Fold(fold) => fold.hosts.iter().for_each(|host| show(*host)),
         }

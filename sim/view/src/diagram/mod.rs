@@ -5,9 +5,9 @@
 
 mod builder;
 mod columns;
-mod condense;
 mod kinds;
 mod labels;
+mod row_folding;
 mod rows;
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,7 @@
 
 use super::builder::{DiagramBuilder, DiagramEntryContent};
 use super::columns::columns;
-use super::condense::{CondensedDiagramItem, FoldedEntryGroup, condense, is_slow, shown_at};
+use super::row_folding::{CondensedDiagramItem, FoldedEntryGroup, condense, is_slow, shown_at};
 use super::{
     Arrow, ArrowOutcome, Column, Diagram, DiagramRowContent, FoldedDiagramRows, HostStatus, Note,
     Row,
@@ -32,7 +32,7 @@ pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<
                 let (at, order) = (shown_at(entry), entry.order);
                 match &entry.what {
                     DiagramEntryContent::Note {
-                        who,
+                        host,
                         label,
                         detail,
                         look,
@@ -41,7 +41,7 @@ pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<
                         at,
                         order,
                         what: DiagramRowContent::Note(Note {
-                            column: column_of(*who),
+                            column: column_of(*host),
                             label: label.clone(),
                             detail: detail.clone(),
                             look: *look,

@@ -123,7 +123,7 @@ impl ClientView {
 
     /// Returns the text of [`ClientState`] without building it. A client can have thousands of open
     /// commands, and the text names only the first.
-    pub(super) fn describe(&self, names: DisplayNames<'_>) -> String {
+    pub(crate) fn describe(&self, names: DisplayNames<'_>) -> String {
         let first = self.open().next().map(|command| command.state(names));
         let summary = ClientSummary {
             connected_to: &self.connected_to(names, OPEN),

@@ -55,7 +55,7 @@ pub struct RunState {
     paths: Vec<PathFaultView>,
     network: NetworkView,
     changed: Vec<ChangedHost>,
-    links: RelatedTraceRecords,
+    pub(crate) links: RelatedTraceRecords,
 }
 
 /// An active fault on the path between two hosts.
@@ -86,19 +86,19 @@ pub(crate) struct CommandAdmissionAttempt {
 
 /// Links from the latest record to earlier records. Reset for every record.
 #[derive(Copy, Clone, Debug, Default)]
-struct RelatedTraceRecords {
-    /// For a gate decision: the command.
-    attempt: Option<CommandAdmissionAttempt>,
-    /// For a delivery: the message.
-    arrived: Option<SentMessageId>,
+pub(crate) struct RelatedTraceRecords {
+    /// For a gate decision about an application's command: that command.
+    pub attempt: Option<CommandAdmissionAttempt>,
+    /// For a delivery: the message, if its sending was observed.
+    pub arrived: Option<SentMessageId>,
     /// For the start or end of a connection attempt: the attempt.
-    dial: Option<ConnectAttemptId>,
+    pub dial: Option<ConnectAttemptId>,
     /// For a closed connection or a dead process: the number of messages lost.
     lost: usize,
     /// For a reply: the record number of the gate decision that produced it.
-    decided_by: Option<u64>,
+    pub decided_by: Option<u64>,
     /// For a hop: the delivery of its redirect.
-    redirect: Option<Arrival>,
+    pub redirect: Option<Arrival>,
     /// For the end of a command: its client and number, so that the next record can remove it.
     ended: Option<(ClientId, u32)>,
 }
@@ -188,34 +188,9 @@ impl RunState {
         self.client(client).stalled(Time(since))
     }
 
-    /// Returns the application's command, if the latest record is a gate decision about one.
-    pub(crate) fn attempt(&self) -> Option<CommandAdmissionAttempt> {
-        self.links.attempt
-    }
-
-    /// Returns the message that the latest record delivers, if its sending was observed.
-    pub(crate) fn arrived(&self) -> Option<SentMessageId> {
-        self.links.arrived
-    }
-
-    /// Returns the connection attempt that the latest record starts or ends.
-    pub(crate) fn dial(&self) -> Option<ConnectAttemptId> {
-        self.links.dial
-    }
-
     /// Returns the messages that are lost because of the latest record.
     pub(crate) fn lost(&self) -> &[SentMessage] {
         self.network.lost(self.links.lost)
-    }
-
-    /// If the latest record delivers a reply, returns the record number of its gate decision.
-    pub(crate) fn decided_by(&self) -> Option<u64> {
-        self.links.decided_by
-    }
-
-    /// If the latest record is a hop, returns the delivery of its redirect.
-    pub(crate) fn redirect(&self) -> Option<Arrival> {
-        self.links.redirect
     }
 
     /// Returns the undelivered messages in send order, with `true` for those that are lost rather
@@ -371,7 +346,8 @@ impl RunState {
                 changed
             }
             ServerEvent::Released { .. } => {
-                own.on_release();
+                // A command that is postponed again gets a new gate record.
+                own.held.clear();
                 true
             }
             ServerEvent::Role {

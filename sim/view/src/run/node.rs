@@ -49,7 +49,7 @@ pub struct NodeView {
     /// `true` once the current process has reported its role.
     has_reported: bool,
     /// The current process's previous report.
-    before: Option<RoleStatus>,
+    pub(crate) previous_report: Option<RoleStatus>,
 }
 
 impl NodeView {
@@ -69,7 +69,7 @@ impl NodeView {
             behaviour,
             replication: None,
             has_reported: false,
-            before: None,
+            previous_report: None,
             failover: FailoverState::NoFailover,
             target: None,
             membership: ClusterMembershipView::default(),
@@ -90,17 +90,12 @@ impl NodeView {
         self.has_reported.then_some(self.is)
     }
 
-    /// Returns the current process's report before the latest one.
-    pub(crate) fn previously_reported(&self) -> Option<RoleStatus> {
-        self.before
-    }
-
     pub(crate) fn has_fault(&self, kind: FaultKind) -> bool {
         self.faults.iter().any(|(fault, _)| *fault == kind)
     }
 
     pub(super) fn on_role(&mut self, status: RoleStatus, replication: (ReplId, u64)) {
-        self.before = self.reported();
+        self.previous_report = self.reported();
         if (self.is.role, self.is.primary) != (status.role, status.primary) {
             self.membership.on_role_change();
         }
@@ -149,11 +144,6 @@ impl NodeView {
             self.held.push(peer);
         }
         postponed
-    }
-
-    /// Releases all postponed commands. Any that is postponed again gets a new gate record.
-    pub(super) fn on_release(&mut self) {
-        self.held.clear();
     }
 
     /// Drops the postponed commands of a disconnected peer. Returns `true` if there were any.

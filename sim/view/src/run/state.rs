@@ -161,11 +161,6 @@ impl RunState {
         self.client(client).state(self.names(), client)
     }
 
-    /// Returns the text of [`client_state`](Self::client_state), more cheaply.
-    pub(crate) fn describe_client(&self, client: ClientId) -> String {
-        self.client(client).describe(self.names())
-    }
-
     /// Returns a snapshot of all nodes and of `clients`.
     pub fn report(&self, seed: u64, clients: impl Iterator<Item = ClientId>) -> StateReport {
         StateReport {

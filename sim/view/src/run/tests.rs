@@ -260,13 +260,13 @@ fn each_pipelined_command_has_its_own_decision_and_redirect() {
         ],
     );
     play(&mut run, &[arrives(redirect(7))]);
-    assert_eq!(run.decided_by(), Some(3));
+    assert_eq!(run.links.decided_by, Some(3));
     play(&mut run, &[arrives(redirect(8))]);
-    assert_eq!(run.decided_by(), Some(4));
+    assert_eq!(run.links.decided_by, Some(4));
     play(&mut run, &[hop(7)]);
-    assert_eq!(run.redirect().map(|arrival| arrival.record), Some(5));
+    assert_eq!(run.links.redirect.map(|arrival| arrival.record), Some(5));
     play(&mut run, &[hop(8)]);
-    assert_eq!(run.redirect().map(|arrival| arrival.record), Some(6));
+    assert_eq!(run.links.redirect.map(|arrival| arrival.record), Some(6));
 }
 
 #[test]
@@ -281,14 +281,14 @@ fn closing_a_connection_discards_pending_decisions() {
     };
     play(&mut run, &[Event::Net(closed), gate(0, 7, redirected())]);
     play(&mut run, &[arrives(redirect(7))]);
-    assert_eq!(run.decided_by(), Some(4));
+    assert_eq!(run.links.decided_by, Some(4));
 }
 
 #[test]
 fn only_the_node_that_postponed_a_command_resumes_it() {
     let mut run = small();
     let held = GateVerdict::Postponed(Gate::ClientPause);
-    let ask = |run: &RunState| run.attempt().map(|attempt| attempt.ask);
+    let ask = |run: &RunState| run.links.attempt.map(|attempt| attempt.ask);
     play(&mut run, &[issued(7), gate(0, 7, held)]);
     assert_eq!(ask(&run), Some(AttemptKind::First));
     // The client gives up waiting and asks the other node.

@@ -5,10 +5,10 @@
 
 mod client;
 mod cluster;
-mod condense;
 mod process;
 mod sentences;
 mod sink;
+mod stream_folding;
 #[cfg(test)]
 mod tests;
 
@@ -17,8 +17,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::TextWriter;
 use crate::run::RunState;
-pub(crate) use condense::REDIRECTS_SHOWN;
-use condense::{RepeatedEventFolder, StoryFoldDecision};
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
@@ -29,6 +27,8 @@ use rebound_sim::valkey::{NodeId, ServerEvent};
 use sentences::EventSentenceWriter;
 pub(crate) use sentences::is_handshake;
 pub use sink::{LineSink, StorySink};
+pub(crate) use stream_folding::REDIRECTS_SHOWN;
+use stream_folding::{RepeatedEventFolder, StoryFoldDecision};
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
 /// The category of a story line.
@@ -125,7 +125,7 @@ impl StoryFilter {
     }
 
     fn accepts(&self, at: Time, scope: &EventScope, names: DisplayNames<'_>) -> bool {
-        let hosts = [Some(scope.who), scope.other];
+        let hosts = [Some(scope.subject), scope.other];
         at >= self.from
             && at < self.until
             && self.concerns(scope.kind, hosts.into_iter().flatten(), names)
@@ -180,7 +180,7 @@ pub struct StoryLine {
 /// A record's category and hosts, which are enough to filter it.
 struct EventScope {
     kind: StoryKind,
-    who: HostId,
+    subject: HostId,
     other: Option<HostId>,
 }
 
@@ -273,7 +273,7 @@ impl Story {
     ) -> Vec<StoryLine> {
         let scope = EventScope {
             kind: StoryKind::Log,
-            who: host,
+            subject: host,
             other: None,
         };
         if !filter.accepts(at, &scope, run.names()) {
@@ -347,7 +347,7 @@ impl Story {
 }
 
 fn concerns_client(run: &RunState, scope: &EventScope) -> bool {
-    let hosts = [Some(scope.who), scope.other];
+    let hosts = [Some(scope.subject), scope.other];
     let mut hosts = hosts.into_iter().flatten();
     hosts.any(|host| run.client_at(host).is_some())
 }
@@ -356,7 +356,11 @@ fn scope(names: DisplayNames<'_>, event: &Event) -> EventScope {
     let is_node = |host: HostId| matches!(names.role(host), HostRole::Node(_));
     let node_host = |node: NodeId| HostId(u32::from(node.0));
     let client_host = |client: ClientId| names.client_host(client);
-    let scope = |kind, who, other| EventScope { kind, who, other };
+    let scope = |kind, subject, other| EventScope {
+        kind,
+        subject,
+        other,
+    };
     match *event {
         Event::Net(
             TcpEvent::Dialled { from, to, .. }
@@ -437,7 +441,7 @@ pub fn render_line(run: &RunState, record: &Record) -> StoryLine {
 /// Returns the host that is an event's subject, and the other host involved.
 pub(super) fn hosts(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
     let scope = scope(run.names(), event);
-    (scope.who, scope.other)
+    (scope.subject, scope.other)
 }
 
 fn new_line(run: &RunState, record: &Record, scope: &EventScope, condensed: bool) -> StoryLine {
@@ -457,7 +461,7 @@ fn write_line(
     let LineBuffer { line, spare } = line_buffer;
     (line.at_ns, line.kind) = (record.at.nanos(), scope.kind);
     line.who.clear();
-    line.who.push_str(run.host_name(scope.who));
+    line.who.push_str(run.host_name(scope.subject));
     if let Some(host) = scope.other {
         let other = line.other.get_or_insert_with(|| std::mem::take(spare));
         other.clear();
@@ -480,7 +484,7 @@ fn write_line(
             },
         ) => (Some(command), bounce),
         Event::Node(_, ServerEvent::Gate { .. }) => {
-            (run.attempt().map(|attempt| attempt.number), false)
+            (run.links.attempt.map(|attempt| attempt.number), false)
         }
         Event::Net(_)
         | Event::Node(..)

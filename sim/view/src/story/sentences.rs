@@ -156,7 +156,7 @@ impl EventSentenceWriter<'_> {
             .link
             .name()
             .map_or(String::new(), |link| format!(", link {link}"));
-        match node.previously_reported() {
+        match node.previous_report {
             None => format!("starts as {is}{link}"),
             Some(RoleStatus { role, .. }) if role != now.role => match now.role {
                 Role::Primary => format!("promotes itself: it is {is} now{link}"),
@@ -171,7 +171,7 @@ impl EventSentenceWriter<'_> {
     fn primaries(&self, changed: NodeId) -> String {
         let node = self.run.node(changed);
         let role = |status: RoleStatus| status.role;
-        let before = node.previously_reported().map(role);
+        let before = node.previous_report.map(role);
         if before.is_none() || before == node.reported().map(role) {
             return String::new();
         }
@@ -198,7 +198,7 @@ impl EventSentenceWriter<'_> {
 
     /// Appends the clause that introduces a gate decision.
     fn attempt(&self, name: &str, peer: &str, text: &mut TextWriter<'_>) {
-        let Some(CommandAdmissionAttempt { number, ask, .. }) = self.run.attempt() else {
+        let Some(CommandAdmissionAttempt { number, ask, .. }) = self.run.links.attempt else {
             return append!(text, "handles ", name, " from ", peer);
         };
         match ask {

@@ -233,7 +233,7 @@ impl TimelineBuilder {
     fn update_client(&mut self, client: ClientId) {
         self.record_state(
             self.lanes.nodes + client.0,
-            &self.run.describe_client(client),
+            &self.run.client(client).describe(self.run.names()),
         );
     }
 
@@ -263,7 +263,11 @@ impl TimelineBuilder {
         let mut class = MessageClass::Point;
         let mut took = 0;
         let mut progress = CommandProgress::Other;
-        let mut decided_by = self.run.decided_by().and_then(|record| self.row(record));
+        let mut decided_by = self
+            .run
+            .links
+            .decided_by
+            .and_then(|record| self.row(record));
         match record.event {
             Event::Net(TcpEvent::Delivered {
                 from,
@@ -276,7 +280,7 @@ impl TimelineBuilder {
                 took = record.at.since(sent_at).as_nanos();
             }
             Event::Client(_, ClientEvent::Hop { hops, bounce, .. }) => {
-                let redirect = self.run.redirect();
+                let redirect = self.run.links.redirect;
                 if let Some(arrow) = redirect.and_then(|redirect| self.row(redirect.record)) {
                     self.events.mark_hop(arrow, hops, bounce);
                     decided_by = Some(arrow);
@@ -307,15 +311,15 @@ impl TimelineBuilder {
             | Event::Client(..)
             | Event::Fault { .. } => {}
         }
-        let (who, other) = story::hosts(&self.run, &record.event);
-        let who = self.lane(who);
+        let (subject, other) = story::hosts(&self.run, &record.event);
+        let subject = self.lane(subject);
         let other = other.map(|host| self.lane(host));
         self.events.push(data::EventRow {
             at: record.at.nanos(),
             number: self.run.records(),
             kind: line.kind,
             class,
-            lane: who,
+            lane: subject,
             other,
             took,
             progress,

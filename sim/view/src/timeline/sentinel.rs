@@ -25,7 +25,7 @@ impl SentinelView {
         epoch: u32,
         names: DisplayNames<'_>,
     ) {
-        let who = names.party(about);
+        let instance = names.party(about);
         match what {
             SentinelEvent::Down => self.down.push((about, false)),
             SentinelEvent::Up => self.down.retain(|(other, _)| *other != about),
@@ -36,12 +36,18 @@ impl SentinelView {
                 }
             }
             SentinelEvent::TryFailover => {
-                self.failover = Some(format!("asks for votes to fail {who} over, epoch {epoch}"));
+                self.failover = Some(format!(
+                    "asks for votes to fail {instance} over, epoch {epoch}"
+                ));
             }
             SentinelEvent::ElectedLeader => {
-                self.failover = Some(format!("leads the failover of {who}: looks for a replica"));
+                self.failover = Some(format!(
+                    "leads the failover of {instance}: looks for a replica"
+                ));
             }
-            SentinelEvent::Selected => self.failover = Some(format!("leads the failover to {who}")),
+            SentinelEvent::Selected => {
+                self.failover = Some(format!("leads the failover to {instance}"))
+            }
             SentinelEvent::NoGoodReplica
             | SentinelEvent::PrimaryTimeout
             | SentinelEvent::ReplicaTimeout
@@ -102,12 +108,12 @@ impl SentinelView {
         let (alone, with_others) = (agreed(false), agreed(true));
         let mut down = Vec::new();
         if !with_others.is_empty() {
-            let who = crate::format::join_names(&with_others);
-            down.push(format!("sees {who} down (odown)"));
+            let instances = crate::format::join_names(&with_others);
+            down.push(format!("sees {instances} down (odown)"));
         }
         if !alone.is_empty() {
-            let who = crate::format::join_names(&alone);
-            down.push(format!("sees {who} down (sdown)"));
+            let instances = crate::format::join_names(&alone);
+            down.push(format!("sees {instances} down (sdown)"));
         }
         let fault = self.fault.map(|(kind, words)| (kind, words.to_owned()));
         let tilt = self

@@ -149,14 +149,14 @@ fn findings(report: &RunReport, has_timeline: bool) -> Markup {
 }
 
 fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
-    let who: Markup = format::affected(finding)
+    let affected: Markup = format::affected(finding)
         .map(|part| markup!(", {}", part))
         .collect();
     let mut html = markup!(
         "<article>\n<h3>{} at {}{}</h3>\n<p>{}</p>\n",
         finding.check.name(),
         instant(finding.at_ns),
-        who,
+        affected,
         finding.why
     );
     if has_timeline {

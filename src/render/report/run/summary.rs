@@ -90,11 +90,11 @@ fn cause(alike: &CauseGroup<'_>, has_timeline: bool) -> Markup {
 }
 
 fn finding_link(finding: &Finding) -> Markup {
-    let who = finding.client.as_deref().unwrap_or("all");
+    let affected = finding.client.as_deref().unwrap_or("all");
     markup!(
         "<a href=\"{}\">{} at {}</a>",
         link(finding),
-        who,
+        affected,
         instant(finding.at_ns)
     )
 }

@@ -1,6 +1,7 @@
 //! Commands and the command table.
 
 use rebound_engine::hashed;
+use strum::VariantArray;
 
 use super::config::ConfigSetting;
 use super::error::ErrorKind;
@@ -681,7 +682,7 @@ pub struct Shutdown {
 hashed!(struct Shutdown { nosave, now, failover });
 
 /// The mode of `CLIENT UNBLOCK`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub enum UnblockReason {
     /// `TIMEOUT`, the default: the blocked command replies as if it had timed out.
     Timeout,
@@ -689,15 +690,10 @@ pub enum UnblockReason {
     Error,
 }
 
-hashed!(
-    enum UnblockReason {
-        Timeout,
-        Error,
-    }
-);
+hashed!(list UnblockReason::VARIANTS);
 
 /// The mode of `CLUSTER FAILOVER`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub enum ClusterFailover {
     /// The default: a hand-over with the primary, and an election.
     Agreed,
@@ -707,13 +703,7 @@ pub enum ClusterFailover {
     Takeover,
 }
 
-hashed!(
-    enum ClusterFailover {
-        Agreed,
-        Force,
-        Takeover,
-    }
-);
+hashed!(list ClusterFailover::VARIANTS);
 
 /// The subcommand of `CLUSTER SETSLOT`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -738,7 +728,7 @@ hashed!(
 );
 
 /// A `CLUSTER` subcommand whose argument is another node.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub enum PeerAction {
     /// `MEET`: adds the node to the cluster.
     Meet,
@@ -748,16 +738,10 @@ pub enum PeerAction {
     Replicate,
 }
 
-hashed!(
-    enum PeerAction {
-        Meet,
-        Forget,
-        Replicate,
-    }
-);
+hashed!(list PeerAction::VARIANTS);
 
 /// The mode of `CLIENT PAUSE`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub enum PauseKind {
     /// Commands that write or may replicate.
     Write,
@@ -775,16 +759,11 @@ impl PauseKind {
     }
 }
 
-hashed!(
-    enum PauseKind {
-        Write,
-        All,
-    }
-);
+hashed!(list PauseKind::VARIANTS);
 
 /// The type of an accepted connection, for `CLIENT KILL` (8.0.1, networking.c `getClientType`). A
 /// node's connection to its primary is none of these.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub enum ClientType {
     /// An ordinary client.
     Normal,
@@ -805,13 +784,7 @@ impl ClientType {
     }
 }
 
-hashed!(
-    enum ClientType {
-        Normal,
-        PubSub,
-        Replica,
-    }
-);
+hashed!(list ClientType::VARIANTS);
 
 #[cfg(test)]
 mod tests {

@@ -10,6 +10,7 @@ use crate::valkey::{
     Addr, Epoch, InfoFieldsId, MessageId, Offset, Redirect, ReplId, SnapshotId, StreamEntry,
 };
 use rebound_engine::hashed;
+use strum::VariantArray;
 
 /// The ID of an application's write, unique within a run, by which checks trace it across nodes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -137,7 +138,7 @@ impl fmt::Display for ReplicationStatus {
 }
 
 /// `role` of `INFO replication`.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 pub enum Role {
     /// `primary_host` is not set.
     #[default]
@@ -146,12 +147,7 @@ pub enum Role {
     Replica,
 }
 
-hashed!(
-    enum Role {
-        Primary,
-        Replica,
-    }
-);
+hashed!(list Role::VARIANTS);
 
 impl Role {
     /// Returns `primary` or `replica`.
@@ -164,7 +160,7 @@ impl Role {
 }
 
 /// `failover_state` (8.0.1, server.h; names as `getFailoverStateString`, replication.c:4760).
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 pub enum FailoverState {
     /// `NO_FAILOVER`.
     #[default]
@@ -175,13 +171,7 @@ pub enum FailoverState {
     InProgress,
 }
 
-hashed!(
-    enum FailoverState {
-        NoFailover,
-        WaitForSync,
-        InProgress,
-    }
-);
+hashed!(list FailoverState::VARIANTS);
 
 impl FailoverState {
     /// Returns the name in `INFO`.
@@ -196,7 +186,7 @@ impl FailoverState {
 
 /// The state of the link to the primary: `master_link_status`, with a third value for a full
 /// resync.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 pub enum LinkState {
     /// The node is a primary.
     #[default]
@@ -209,14 +199,7 @@ pub enum LinkState {
     Up,
 }
 
-hashed!(
-    enum LinkState {
-        None,
-        Down,
-        Sync,
-        Up,
-    }
-);
+hashed!(list LinkState::VARIANTS);
 
 impl LinkState {
     /// Returns the name in stories, or `None` for a primary.
@@ -403,7 +386,7 @@ impl Reply {
 
 /// A value's encoding. Every string is an integer, as in the recordings of real clients with which
 /// the model is compared.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub enum Encoding {
     /// A string that is a number.
     Int,
@@ -413,13 +396,7 @@ pub enum Encoding {
     Stream,
 }
 
-hashed!(
-    enum Encoding {
-        Int,
-        ListPack,
-        Stream,
-    }
-);
+hashed!(list Encoding::VARIANTS);
 
 impl Encoding {
     /// Returns the name in `OBJECT ENCODING`.

@@ -41,19 +41,9 @@ impl Server {
             .blocked
             .due(turn.now, |offset| self.acknowledged(offset))
         {
-            let client = &self.clients[slot.0 as usize];
-            let (tag, reply) = match client.blocked {
-                BlockingOperation::List { tag, .. } | BlockingOperation::Stream { tag, .. } => {
-                    (tag, Reply::Nil)
-                }
-                BlockingOperation::Wait { tag, offset, .. } => {
-                    (tag, Reply::Int(self.acknowledged(offset)))
-                }
-                BlockingOperation::No
-                | BlockingOperation::Postponed(_)
-                | BlockingOperation::Released(_) => continue,
-            };
-            self.unblock(slot, tag, reply, turn);
+            if let Some((tag, reply)) = self.timeout_reply(self.clients[slot.0 as usize].blocked) {
+                self.unblock(slot, tag, reply, turn);
+            }
         }
         while let Some(slot) = self.unblocked.pop() {
             let client = &mut self.clients[slot.0 as usize];
@@ -62,6 +52,21 @@ impl Server {
                 self.process_command(slot, request, turn);
             }
             self.process_pending_input(slot, turn);
+        }
+    }
+
+    /// `replyToBlockedClientTimedOut`: returns the reply to a blocking command that times out.
+    fn timeout_reply(&self, blocked: BlockingOperation) -> Option<(RequestTag, Reply)> {
+        match blocked {
+            BlockingOperation::List { tag, .. } | BlockingOperation::Stream { tag, .. } => {
+                Some((tag, Reply::Nil))
+            }
+            BlockingOperation::Wait { tag, offset, .. } => {
+                Some((tag, Reply::Int(self.acknowledged(offset))))
+            }
+            BlockingOperation::No
+            | BlockingOperation::Postponed(_)
+            | BlockingOperation::Released(_) => None,
         }
     }
 
@@ -205,24 +210,11 @@ impl Server {
         change: RoleChange,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let due = match (turn.behaviour.blocked_clients, change) {
-            (
-                BlockedClients::UnblockAtDemotion,
-                RoleChange::FailoverInProgress
-                | RoleChange::ReplicaOf
-                | RoleChange::ClusterSetPrimary,
-            )
-            | (
-                BlockedClients::UnblockAtCompletion | BlockedClients::RedirectAtCompletion,
-                RoleChange::FailoverSucceeded
-                | RoleChange::ReplicaOf
-                | RoleChange::ClusterSetPrimary,
-            ) => true,
-            (BlockedClients::UnblockAtDemotion, RoleChange::FailoverSucceeded)
-            | (
-                BlockedClients::UnblockAtCompletion | BlockedClients::RedirectAtCompletion,
-                RoleChange::FailoverInProgress,
-            ) => false,
+        let at_demotion = turn.behaviour.blocked_clients == BlockedClients::UnblockAtDemotion;
+        let due = match change {
+            RoleChange::FailoverInProgress => at_demotion,
+            RoleChange::FailoverSucceeded => !at_demotion,
+            RoleChange::ReplicaOf | RoleChange::ClusterSetPrimary => true,
         };
         if due && !turn.has(InjectedDefect::BlockedForgotten) {
             self.disconnect_or_redirect_all_blocked_clients(turn);
@@ -284,21 +276,10 @@ impl Server {
                 if client.readonly && !kind.flags().any(Flags::WRITE) {
                     return UnblockAction::Stay;
                 }
-                match (client.blocked, self.primary) {
-                    (
-                        BlockingOperation::List { .. } | BlockingOperation::Stream { .. },
-                        Some(primary),
-                    ) if client.capa => UnblockAction::Redirect(primary),
-                    (
-                        BlockingOperation::No
-                        | BlockingOperation::Postponed(_)
-                        | BlockingOperation::Released(_)
-                        | BlockingOperation::List { .. }
-                        | BlockingOperation::Stream { .. }
-                        | BlockingOperation::Wait { .. },
-                        _,
-                    ) => UnblockAction::Disconnect,
-                }
+                let redirect = self
+                    .primary
+                    .filter(|_| client.capa && kind != CommandKind::Wait);
+                redirect.map_or(UnblockAction::Disconnect, UnblockAction::Redirect)
             }
         }
     }
@@ -330,8 +311,7 @@ impl Server {
             | ReplOp::ExpireAt(..)
             | ReplOp::Expired(_) => Flags::WRITE,
         };
-        self.pause.all()
-            || (self.pause.writes() && flags.any(Flags::WRITE.with(Flags::MAY_REPLICATE)))
+        self.pause.postpones(flags)
     }
 
     /// `CLIENT UNBLOCK` (8.0.1, networking.c:3483 `clientCommand`) replies 1 if the client was
@@ -348,27 +328,18 @@ impl Server {
         if !client.is_open() || client.closing {
             return Some(Reply::Int(0));
         }
-        let (tag, timed_out) = match client.blocked {
-            BlockingOperation::No | BlockingOperation::Released(_) => return Some(Reply::Int(0)),
-            BlockingOperation::List { tag, .. } | BlockingOperation::Stream { tag, .. } => {
-                (tag, Reply::Nil)
+        let (tag, timed_out) = if let Some(timed_out) = self.timeout_reply(client.blocked) {
+            timed_out
+        } else if let BlockingOperation::Postponed(request) = client.blocked
+            && turn.behaviour.postponed_unblock == PostponedUnblock::Panics
+        {
+            if reason == UnblockReason::Timeout {
+                turn.effects.push(Effect::Panic);
+                return None;
             }
-            BlockingOperation::Wait { tag, offset, .. } => {
-                (tag, Reply::Int(self.acknowledged(offset)))
-            }
-            BlockingOperation::Postponed(request) => {
-                match (turn.behaviour.postponed_unblock, reason) {
-                    (PostponedUnblock::Refused, UnblockReason::Timeout | UnblockReason::Error) => {
-                        return Some(Reply::Int(0));
-                    }
-                    (PostponedUnblock::Panics, UnblockReason::Timeout) => {
-                        turn.effects.push(Effect::Panic);
-                        return None;
-                    }
-                    (PostponedUnblock::Panics, UnblockReason::Error) => {}
-                }
-                (request.tag, Reply::Nil)
-            }
+            (request.tag, Reply::Nil)
+        } else {
+            return Some(Reply::Int(0));
         };
         let reply = match reason {
             UnblockReason::Timeout => timed_out,

@@ -248,14 +248,9 @@ impl Server {
             && self.link.repl_state == ReplState::Connecting
             && self.failover.psync_sent;
         self.link_lost(link, turn);
-        match (why, turn.behaviour.promotion) {
-            (ConnectFailure::Refused, Promotion::Idempotent) if psync_unanswered => {
-                self.psync_failed(turn);
-            }
-            (
-                ConnectFailure::Refused | ConnectFailure::TimedOut,
-                Promotion::Idempotent | Promotion::Once,
-            ) => {}
+        let idempotent = turn.behaviour.promotion == Promotion::Idempotent;
+        if psync_unanswered && idempotent && why == ConnectFailure::Refused {
+            self.psync_failed(turn);
         }
     }
 
@@ -272,7 +267,7 @@ impl Server {
         if link != self.link.number || !self.link.is_dialled() {
             return;
         }
-        let state = std::mem::replace(&mut self.link.repl_state, ReplState::Connect);
+        let mut state = std::mem::replace(&mut self.link.repl_state, ReplState::Connect);
         match state {
             ReplState::None
             | ReplState::Connect
@@ -293,18 +288,9 @@ impl Server {
                 }
                 self.trace_role(turn);
             }
-            ReplState::Received {
-                replid,
-                offset,
-                snapshot,
-                closed: _,
-            } => {
-                self.link.repl_state = ReplState::Received {
-                    replid,
-                    offset,
-                    snapshot,
-                    closed: true,
-                };
+            ReplState::Received { ref mut closed, .. } => {
+                *closed = true;
+                self.link.repl_state = state;
             }
             ReplState::ReceivePsync => match turn.behaviour.promotion {
                 Promotion::Once => self.psync_failed(turn),

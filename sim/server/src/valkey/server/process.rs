@@ -103,7 +103,11 @@ impl Server {
                 }
             }
             GateVerdict::Redirected(_, to) => {
-                self.apply_redirect_to_transaction(slot, kind, turn);
+                // 8.0.0-rc1 leaves the client's transaction untouched; PR 895 flags it.
+                match turn.behaviour.redirect_in_multi {
+                    RedirectInMulti::LeaveUntouched => {}
+                    RedirectInMulti::Spoil => self.flag_transaction(slot, kind),
+                }
                 let redirect = self.redirect_to(to, turn);
                 self.reply(slot, request.tag, redirect, turn);
             }
@@ -296,12 +300,7 @@ impl Server {
                 }
             }
             Gate::ClientPause => {
-                if !self.pause.is_empty()
-                    && !client.replica
-                    && (self.pause.all()
-                        || (self.pause.writes()
-                            && flags.any(Flags::WRITE.with(Flags::MAY_REPLICATE))))
-                {
+                if !self.pause.is_empty() && !client.replica && self.pause.postpones(flags) {
                     return GateDecision::Postpone;
                 }
             }
@@ -340,20 +339,6 @@ impl Server {
         }
     }
 
-    /// Applies a redirect to the client's transaction. 8.0.0-rc1 leaves it untouched; PR 895 is
-    /// [`RedirectInMulti::Spoil`].
-    fn apply_redirect_to_transaction(
-        &mut self,
-        slot: ConnSlot,
-        kind: CommandKind,
-        turn: &EventLoopTurn<'_>,
-    ) {
-        match turn.behaviour.redirect_in_multi {
-            RedirectInMulti::LeaveUntouched => {}
-            RedirectInMulti::Spoil => self.flag_transaction(slot, kind),
-        }
-    }
-
     /// `flagTransaction`: makes a later EXEC abort. If the command is EXEC itself, this discards
     /// the transaction.
     pub(super) fn flag_transaction(&mut self, slot: ConnSlot, kind: CommandKind) {
@@ -378,15 +363,15 @@ impl Server {
     /// `rejectCommand` (8.0.1, server.c): flags a transaction; a rejected EXEC aborts it
     /// (`execCommandAbort`) and wraps the error.
     fn reject(&mut self, slot: ConnSlot, kind: CommandKind, error: ErrorKind) -> ErrorKind {
-        let client = &mut self.clients[slot.0 as usize];
-        if kind == CommandKind::Exec && client.in_multi {
-            self.discard_transaction(slot);
-            return error.wrapped_in_execabort();
+        if !self.clients[slot.0 as usize].in_multi {
+            return error;
         }
-        if client.in_multi {
-            client.dirty_exec = true;
+        self.flag_transaction(slot, kind);
+        if kind == CommandKind::Exec {
+            error.wrapped_in_execabort()
+        } else {
+            error
         }
-        error
     }
 
     #[inline]

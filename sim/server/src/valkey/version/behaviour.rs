@@ -474,93 +474,37 @@ pub static BEHAVIOURS: &[Behaviour] = &[
 ];
 
 impl Behaviour {
-    const fn with_cluster_rules(self, cluster: ClusterRules) -> Behaviour {
-        Behaviour { cluster, ..self }
-    }
-
     /// Applies `remedy`. This is the only place that maps remedies to rules.
-    pub(super) const fn with(self, remedy: Remedy) -> Behaviour {
-        let with = Behaviour {
-            remedies: self.remedies.with(remedy),
-            ..self
-        };
-        let cluster = with.cluster;
+    pub(super) const fn with(mut self, remedy: Remedy) -> Behaviour {
+        self.remedies = self.remedies.with(remedy);
         match remedy {
-            Remedy::StateCheck => Behaviour {
-                while_in_progress: RedirectDuringFailover::FallThrough,
-                ..with
-            },
-            Remedy::PauseFirst => Behaviour {
-                gates: if with.capa {
-                    gate::ORDER_8_0_PAUSE_FIRST
-                } else if matches!(with.base, BaseVersion::V6_2_7 | BaseVersion::V6_2) {
-                    gate::ORDER_6_2_PAUSE_FIRST
-                } else {
-                    gate::ORDER_7_2_PAUSE_FIRST
-                },
-                ..with
-            },
-            Remedy::Merged => Behaviour {
-                while_in_progress: RedirectDuringFailover::Postpone,
-                ..with
-            },
-            Remedy::UnblockAtCompletion => Behaviour {
-                blocked_clients: BlockedClients::UnblockAtCompletion,
-                ..with
-            },
-            Remedy::RedirectAtCompletion => Behaviour {
-                blocked_clients: BlockedClients::RedirectAtCompletion,
-                ..with
-            },
-            Remedy::TargetHolds => Behaviour {
-                failover_target: FailoverTarget::Holds,
-                ..with
-            },
-            Remedy::DemoteWhenConnected => Behaviour {
-                demotion: Demotion::WhenConnected,
-                ..with
-            },
-            Remedy::IdempotentPromotion => Behaviour {
-                promotion: Promotion::Idempotent,
-                ..with
-            },
-            Remedy::CheckedPromotion => Behaviour {
-                promotion_check: PromotionCheck::Link,
-                ..with
-            },
-            Remedy::EpochRedirect => Behaviour {
-                redirect_epoch: RedirectEpoch::Carried,
-                ..with
-            },
-            Remedy::BounceGuard => Behaviour {
-                client_guard: RedirectLoopGuard::Everywhere,
-                ..with
-            },
-            Remedy::AnswersByVoter => with.with_cluster_rules(ClusterRules {
-                lost_election: LostElectionRule::ByVoter,
-                ..cluster
-            }),
-            Remedy::CurableRefusals => with.with_cluster_rules(ClusterRules {
-                counted_refusals: CountedVoteRefusals::Curable,
-                ..cluster
-            }),
-            Remedy::NoLateVotes => with.with_cluster_rules(ClusterRules {
-                late_votes: false,
-                ..cluster
-            }),
-            Remedy::SlotsToldAtOnce => with.with_cluster_rules(ClusterRules {
-                slots_told_at_once: true,
-                ..cluster
-            }),
-            Remedy::FailoverAfterSlots => with.with_cluster_rules(ClusterRules {
-                failover_after_slots: true,
-                ..cluster
-            }),
-            Remedy::StandsWhenSynced => with.with_cluster_rules(ClusterRules {
-                stands_when_synced: true,
-                ..cluster
-            }),
+            Remedy::StateCheck => self.while_in_progress = RedirectDuringFailover::FallThrough,
+            Remedy::PauseFirst if self.capa => self.gates = gate::ORDER_8_0_PAUSE_FIRST,
+            Remedy::PauseFirst if matches!(self.base, BaseVersion::V6_2_7 | BaseVersion::V6_2) => {
+                self.gates = gate::ORDER_6_2_PAUSE_FIRST;
+            }
+            Remedy::PauseFirst => self.gates = gate::ORDER_7_2_PAUSE_FIRST,
+            Remedy::Merged => self.while_in_progress = RedirectDuringFailover::Postpone,
+            Remedy::UnblockAtCompletion => {
+                self.blocked_clients = BlockedClients::UnblockAtCompletion
+            }
+            Remedy::RedirectAtCompletion => {
+                self.blocked_clients = BlockedClients::RedirectAtCompletion
+            }
+            Remedy::TargetHolds => self.failover_target = FailoverTarget::Holds,
+            Remedy::DemoteWhenConnected => self.demotion = Demotion::WhenConnected,
+            Remedy::IdempotentPromotion => self.promotion = Promotion::Idempotent,
+            Remedy::CheckedPromotion => self.promotion_check = PromotionCheck::Link,
+            Remedy::EpochRedirect => self.redirect_epoch = RedirectEpoch::Carried,
+            Remedy::BounceGuard => self.client_guard = RedirectLoopGuard::Everywhere,
+            Remedy::AnswersByVoter => self.cluster.lost_election = LostElectionRule::ByVoter,
+            Remedy::CurableRefusals => self.cluster.counted_refusals = CountedVoteRefusals::Curable,
+            Remedy::NoLateVotes => self.cluster.late_votes = false,
+            Remedy::SlotsToldAtOnce => self.cluster.slots_told_at_once = true,
+            Remedy::FailoverAfterSlots => self.cluster.failover_after_slots = true,
+            Remedy::StandsWhenSynced => self.cluster.stands_when_synced = true,
         }
+        self
     }
 }
 

@@ -83,7 +83,7 @@ impl Cluster {
         let fresh = count.saturating_sub(2);
         let wanted = (count / 10).max(3).min(fresh) as u32;
         match turn.behaviour.cluster.gossip_choice {
-            GossipChoice::OneByOne => self.gossip_one_by_one(peer, wanted, begin, turn),
+            GossipChoice::OneByOne => self.gossip_random_nodes(peer, wanted, begin, turn),
             GossipChoice::InARow => self.gossip_in_a_row(peer, wanted, turn),
         }
         let mut left = self.pfail_nodes;
@@ -123,7 +123,7 @@ impl Cluster {
     }
 
     /// Picks nodes independently. Duplicates are skipped, so the result can be fewer than `wanted`.
-    fn gossip_one_by_one(
+    fn gossip_random_nodes(
         &self,
         peer: NodeId,
         wanted: u32,

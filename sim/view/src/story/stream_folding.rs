@@ -169,7 +169,7 @@ impl RepeatedEventFolder {
         verdict: GateVerdict,
         run: &RunState,
     ) -> StoryFoldDecision {
-        match (verdict, run.attempt()) {
+        match (verdict, run.links.attempt) {
             (GateVerdict::Passed, Some(attempt)) => {
                 let held = self.held.contains_key(&(client, attempt.number));
                 match attempt.ask {

@@ -39,7 +39,7 @@ pub(crate) struct UntimedScenario {
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     pub behaviours: Vec<&'static Behaviour>,
-    pub callers: Vec<ExploredClient>,
+    pub clients: Vec<ExploredClient>,
     /// The scripted steps, each with its index in the timeline.
     pub steps: Vec<(usize, ScriptedStep)>,
     pub bounds: ExplorationBounds,
@@ -84,8 +84,8 @@ impl UntimedScenario {
         if !plan.names.is_empty() {
             return whole("entries in \"names\"");
         }
-        let callers = callers(plan, behaviour, bounds);
-        if let Some(why) = check_size(plan, &callers, bounds) {
+        let clients = clients(plan, behaviour, bounds);
+        if let Some(why) = check_size(plan, &clients, bounds) {
             return Err(format!("{}: {why}", plan.name));
         }
         let behaviours = plan.nodes.iter();
@@ -94,7 +94,7 @@ impl UntimedScenario {
             behaviours: behaviours
                 .map(|node| node.behaviour.unwrap_or(behaviour))
                 .collect(),
-            callers,
+            clients,
             steps: steps(plan),
             stuck_after: plan.checks.stuck_client.within + Duration::secs(1),
             plan: plan.clone(),
@@ -183,7 +183,7 @@ fn scripted_steps(action: &Action) -> Option<Vec<ScriptedStep>> {
 }
 
 /// Returns the clients, dealt round-robin from the groups and sorted by group.
-fn callers(
+fn clients(
     plan: &Plan,
     behaviour: &'static Behaviour,
     bounds: ExplorationBounds,
@@ -197,12 +197,12 @@ fn callers(
     };
     places.sort_unstable();
     let specs = specs(plan, behaviour, bounds);
-    let caller = |group: usize| ExploredClient {
+    let explored = |group: usize| ExploredClient {
         group,
         start: plan.groups[group].start.clone(),
         specs: specs[group].each_command(),
     };
-    places.into_iter().map(caller).collect()
+    places.into_iter().map(explored).collect()
 }
 
 /// Returns each group's specification, reduced to sequential commands on one key.
@@ -226,12 +226,12 @@ fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: ExplorationBounds) 
 /// Returns an error message if the clients have too many command sequences or writes.
 fn check_size(
     plan: &Plan,
-    callers: &[ExploredClient],
+    clients: &[ExploredClient],
     bounds: ExplorationBounds,
 ) -> Option<String> {
-    let (clients, commands) = (callers.len() as u64, u64::from(bounds.commands));
-    callers.iter().find_map(|caller| {
-        let kinds = caller.specs.len() as u64;
+    let (count, commands) = (clients.len() as u64, u64::from(bounds.commands));
+    clients.iter().find_map(|explored| {
+        let kinds = explored.specs.len() as u64;
         let programs = kinds.pow(bounds.commands.into());
         if programs > MAX_PROGRAMS {
             return Some(format!(
@@ -240,11 +240,11 @@ fn check_size(
                  expected at most {MAX_PROGRAMS}, with fewer commands or a smaller workload.mix"
             ));
         }
-        let each = u64::from(plan.groups[caller.group].workload.most_writes());
-        let writes = clients * commands * each;
+        let each = u64::from(plan.groups[explored.group].workload.most_writes());
+        let writes = count * commands * each;
         (writes > MAX_WRITES.into()).then(|| {
             format!(
-                "{clients} clients with {commands} commands of up to {each} writes make {writes} \
+                "{count} clients with {commands} commands of up to {each} writes make {writes} \
                  writes: expected at most {MAX_WRITES}, with fewer clients, fewer commands or a smaller \
                  workload.transaction_size"
             )
