@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use rebound_batch::bisect::{BehaviourRuns, RuleSwap, VersionBoundary};
+use rebound_batch::bisect::{BehaviourRuns, RuleSwapResult, VersionBoundary};
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
 
@@ -115,9 +115,9 @@ fn version_rows(tried: &[BehaviourRuns], seeds: u64) -> String {
 
 /// Lists the rules that fix or introduce the finding in isolation, and counts the others.
 fn rules(turn: &VersionBoundary, seeds: u64) -> String {
-    let matters = |rule: &&RuleSwap| rule.runs_cured == 0 || rule.runs_broken > 0;
+    let matters = |rule: &&RuleSwapResult| rule.runs_cured == 0 || rule.runs_broken > 0;
     let (with, without) = (&turn.with, &turn.without);
-    let describe = |rule: &RuleSwap| {
+    let describe = |rule: &RuleSwapResult| {
         let fixes = match rule.runs_cured {
             0 => format!("this change fixes {with}"),
             left => format!("with this change, {with} still fails in {left} of {seeds} runs"),

@@ -1,7 +1,7 @@
 //! `rebound scenarios`: lists the built-in scenarios by topic, or prints one.
 
 use clap::Args;
-use rebound_sim::scenario::{Action, Plan, nearest, quoted, truncate};
+use rebound_sim::scenario::{Plan, TimelineAction, nearest, quoted, truncate};
 use rebound_sim::valkey::Command;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -70,7 +70,8 @@ enum ScenarioTopic {
 impl ScenarioTopic {
     fn of(plan: &Plan) -> ScenarioTopic {
         let actions = || plan.timeline.iter().map(|item| &item.action);
-        let sends = |wanted: fn(&Command) -> bool| actions().flat_map(Action::commands).any(wanted);
+        let sends =
+            |wanted: fn(&Command) -> bool| actions().flat_map(TimelineAction::commands).any(wanted);
         if plan.cluster.is_some() {
             ScenarioTopic::Cluster
         } else if plan.sentinel.is_some() {
@@ -107,18 +108,18 @@ impl ScenarioTopic {
     }
 }
 
-fn is_server_fault(action: &Action) -> bool {
-    use Action::{Crash, HostDown, Pause, Restart, Slow};
+fn is_server_fault(action: &TimelineAction) -> bool {
+    use TimelineAction::{Crash, HostDown, Pause, Restart, Slow};
     matches!(
         action,
         Crash(..) | HostDown(..) | Pause(..) | Restart(_) | Slow(..)
     )
 }
 
-fn is_network_fault(action: &Action) -> bool {
+fn is_network_fault(action: &TimelineAction) -> bool {
     matches!(
         action,
-        Action::Paths(..) | Action::Reset(_) | Action::Refuse(..)
+        TimelineAction::Paths(..) | TimelineAction::Reset(_) | TimelineAction::Refuse(..)
     )
 }
 

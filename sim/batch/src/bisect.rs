@@ -80,13 +80,13 @@ pub struct VersionBoundary {
     /// The version that does not.
     pub without: String,
     /// The rules in which they differ.
-    pub rules: Vec<RuleSwap>,
+    pub rules: Vec<RuleSwapResult>,
 }
 
 /// The effect of swapping one rule between two adjacent versions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "RuleTried", deny_unknown_fields)]
-pub struct RuleSwap {
+pub struct RuleSwapResult {
     /// The rule's name, such as `while_in_progress`.
     pub rule: String,
     /// The rule's value in the version that has the finding.
@@ -208,7 +208,7 @@ impl Bisection<'_> {
                 with: with.name.to_owned(),
                 without: without.name.to_owned(),
                 rules: rules
-                    .map(|(rule, tried)| RuleSwap {
+                    .map(|(rule, tried)| RuleSwapResult {
                         rule: rule.name.to_owned(),
                         with: (rule.value)(with),
                         without: (rule.value)(without),

@@ -14,7 +14,7 @@ pub mod baseline {
 
 pub mod bisect {
     pub use crate::bisect::{
-        BehaviourRuns as Tried, RuleSwap as RuleTried, VersionBoundary as Turned,
+        BehaviourRuns as Tried, RuleSwapResult as RuleTried, VersionBoundary as Turned,
     };
 }
 

@@ -3,8 +3,8 @@
 use crate::{Client, ClientSpec};
 
 pub mod root {
-    pub use crate::ApplicationAction as Application;
     pub use crate::ClientEvent as Note;
+    pub use crate::ClientRandomStreams as ClientStreams;
     pub use crate::DiscoveryMethod as SentinelQuestion;
     pub use crate::EpochPolicy as Epochs;
     pub use crate::ParameterOrigin as Origin;
@@ -19,6 +19,7 @@ pub mod root {
     pub use crate::RefreshTarget as AskWhom;
     pub use crate::RefreshTrigger as Trouble;
     pub use crate::SelfRedirectAction as OwnAddress;
+    pub use crate::SurfacedRedirectHandling as Application;
     pub use crate::WaitReason as Waits;
     pub use crate::{
         ClientLibraryPreset as Preset, CommandMix as Mix, InitialTargetNode as SendTo,

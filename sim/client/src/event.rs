@@ -3,7 +3,7 @@
 use rebound_engine::{Duration, hashed};
 use rebound_server::valkey::{
     Addr, CommandKind, Epoch, ErrorKind, MessageId, NodeId, RedirectKind, ReplicationStatus,
-    ReplyValuesRef, Value, WriteId,
+    ReplyValuesRef, StoredValue, WriteId,
 };
 
 /// The outcome of a command.
@@ -104,7 +104,7 @@ pub enum ReadResult {
     #[default]
     Nothing,
     /// A key's value: the current one for `GET`, the new one for `INCR`.
-    Value(Value),
+    Value(StoredValue),
     /// The values of several keys. Each is also reported as a [`ClientEvent::Element`].
     Elements(ReplyValuesRef),
 }
@@ -137,7 +137,7 @@ pub enum ClientEvent {
         /// The key.
         key: u32,
         /// Its value.
-        value: Value,
+        value: StoredValue,
         /// The time since the command was issued.
         took: Duration,
     },
@@ -216,7 +216,7 @@ pub enum ClientEvent {
 
 hashed!(enum ClientEvent {
     Issued { command, kind; not writes = WriteRange::NONE, not keys = WrittenKeys::one(0), not queued_us = 0 },
-    Element { command, key; not from = Addr(0), not value = Value::Absent, not took = Duration::ZERO },
+    Element { command, key; not from = Addr(0), not value = StoredValue::Absent, not took = Duration::ZERO },
     Hop { command, kind, from, to, hops, bounce, belief, via },
     Ignored { command, kind, from, to, said, known },
     Ended {

@@ -76,7 +76,7 @@ pub struct Context<'a> {
 
 /// A client's own random streams.
 #[derive(Copy, Clone, Debug)]
-pub struct ClientStreams {
+pub struct ClientRandomStreams {
     /// The stream for the application's commands and think times.
     pub workload: StreamId,
     /// The stream for the library's jitter.
@@ -84,11 +84,11 @@ pub struct ClientStreams {
     arrival: StreamId,
 }
 
-impl ClientStreams {
+impl ClientRandomStreams {
     /// Registers the streams of the client called `name`.
-    pub fn new(name: &str, chooser: &mut RandomChooser) -> ClientStreams {
+    pub fn new(name: &str, chooser: &mut RandomChooser) -> ClientRandomStreams {
         let mut stream = |what| chooser.stream(StreamName::new("client", name, what));
-        ClientStreams {
+        ClientRandomStreams {
             workload: stream("workload"),
             policy: stream("policy"),
             arrival: stream("arrival"),

@@ -19,15 +19,15 @@ mod workload;
 #[doc(hidden)]
 pub use compat::root::*;
 pub use event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
-pub use interface::{ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
+pub use interface::{ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
 #[doc(hidden)]
 pub use machine::PrefetchDepth;
 pub use machine::{Client, PendingCommand, WaitReason};
 pub use policy::{
-    ApplicationAction, Backoff, ClusterPolicy, DisconnectAction, DiscoveryMethod, EpochPolicy,
-    ErrorAction, InitialTargetNode, PipelineRetry, Policy, QueryConnection, ReadFrom,
-    RedirectAction, RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget,
-    RefreshTrigger, SelfRedirectAction, SentinelOrder, SentinelPolicy, TimeoutAction,
+    Backoff, ClusterPolicy, DisconnectAction, DiscoveryMethod, EpochPolicy, ErrorAction,
+    InitialTargetNode, PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction,
+    RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger,
+    SelfRedirectAction, SentinelOrder, SentinelPolicy, SurfacedRedirectHandling, TimeoutAction,
 };
 pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};
 pub use spec::{ClientSpec, check_in_cluster};

@@ -134,8 +134,8 @@ impl fmt::Display for ChoiceValue {
 
 impl<'de> Deserialize<'de> for ChoiceValue {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<ChoiceValue, D::Error> {
-        struct Visitor;
-        impl serde::de::Visitor<'_> for Visitor {
+        struct ChoiceValueVisitor;
+        impl serde::de::Visitor<'_> for ChoiceValueVisitor {
             type Value = ChoiceValue;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -152,7 +152,7 @@ impl<'de> Deserialize<'de> for ChoiceValue {
                     .map_err(E::custom)
             }
         }
-        from.deserialize_any(Visitor)
+        from.deserialize_any(ChoiceValueVisitor)
     }
 }
 
@@ -209,8 +209,8 @@ impl Serialize for Schedule {
 
 impl<'de> Deserialize<'de> for Schedule {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Schedule, D::Error> {
-        struct Visitor;
-        impl<'de> serde::de::Visitor<'de> for Visitor {
+        struct ScheduleVisitor;
+        impl<'de> serde::de::Visitor<'de> for ScheduleVisitor {
             type Value = Schedule;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -233,7 +233,7 @@ impl<'de> Deserialize<'de> for Schedule {
                 Ok(Schedule { choices })
             }
         }
-        from.deserialize_map(Visitor)
+        from.deserialize_map(ScheduleVisitor)
     }
 }
 

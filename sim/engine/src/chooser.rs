@@ -17,7 +17,8 @@ use crate::positional::{RandomStreamValues, ScheduleImport};
 use crate::prefetch;
 use crate::probability::Probability;
 use crate::replay::{
-    ChoiceLog, ChoiceSpec, ChoiceSubject, ChoiceSubjectTable, DefaultChoice, Replay, ReplayFallback,
+    ChoiceLog, ChoiceSpec, ChoiceSubject, ChoiceSubjectTable, DefaultChoice, ReplayFallback,
+    ScheduleReplayState,
 };
 use crate::time::{Duration, Time};
 
@@ -84,7 +85,7 @@ enum RandomChooserMode {
     /// The seed. Non-default values are recorded.
     Recording(ChoiceLog),
     /// A schedule.
-    Replaying(Replay),
+    Replaying(ScheduleReplayState),
     /// A positional schedule. Non-default values are recorded.
     Importing(ScheduleImport),
 }
@@ -164,8 +165,11 @@ impl RandomChooser {
     /// Replays `schedule` until the next [`reset`](Self::reset). `fallback` covers the choices that
     /// it omits.
     pub fn follow(&mut self, schedule: &Schedule, fallback: ReplayFallback) {
-        self.mode =
-            RandomChooserMode::Replaying(Replay::new(schedule, fallback, &mut self.subjects));
+        self.mode = RandomChooserMode::Replaying(ScheduleReplayState::new(
+            schedule,
+            fallback,
+            &mut self.subjects,
+        ));
     }
 
     /// Like [`record`](Self::record), but `streams` supplies the values of each stream that it

@@ -65,11 +65,11 @@ struct ChoiceKey {
 
 /// The number of draws so far, indexed by subject.
 #[derive(Debug, Default)]
-struct RandomDrawCounts(Vec<SubjectDrawCounts>);
+struct RandomDrawCounts(Vec<RandomDrawsPerSubject>);
 
 /// The number of draws about one subject, by part and topic.
 #[derive(Clone, Debug, Default)]
-struct SubjectDrawCounts {
+struct RandomDrawsPerSubject {
     /// The number of each part, such as a connection, by its unique ID.
     parts: BTreeMap<u64, u32>,
     asked: BTreeMap<(Option<u32>, &'static str), u32>,
@@ -80,7 +80,7 @@ impl RandomDrawCounts {
     fn next_key(&mut self, subject: ChoiceSubject, topic: ChoiceTopic) -> ChoiceKey {
         let index = subject.0 as usize;
         if self.0.len() <= index {
-            self.0.resize(index + 1, SubjectDrawCounts::default());
+            self.0.resize(index + 1, RandomDrawsPerSubject::default());
         }
         let count = &mut self.0[index];
         let part = topic.part_of.map(|whole| {
@@ -207,7 +207,7 @@ struct ReplayedChoice {
 
 /// The state of a replay.
 #[derive(Debug)]
-pub(super) struct Replay {
+pub(super) struct ScheduleReplayState {
     fallback: ReplayFallback,
     counts: RandomDrawCounts,
     given: BTreeMap<ChoiceKey, Vec<ReplayedChoice>>,
@@ -215,12 +215,12 @@ pub(super) struct Replay {
     subjects: Vec<bool>,
 }
 
-impl Replay {
+impl ScheduleReplayState {
     pub fn new(
         schedule: &Schedule,
         fallback: ReplayFallback,
         subjects: &mut ChoiceSubjectTable,
-    ) -> Replay {
+    ) -> ScheduleReplayState {
         let mut given: BTreeMap<ChoiceKey, Vec<ReplayedChoice>> = BTreeMap::new();
         let mut with_any = Vec::new();
         for (name, answer) in &schedule.choices {
@@ -239,7 +239,7 @@ impl Replay {
                 used: false,
             });
         }
-        Replay {
+        ScheduleReplayState {
             fallback,
             counts: RandomDrawCounts::default(),
             given,

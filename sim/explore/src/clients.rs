@@ -4,7 +4,7 @@ use rebound_engine::Duration;
 use rebound_net::{ConnectFailure, HostId};
 use rebound_sim::client::{ClientEvent, CommandOutcome, Context, Effect, Input, ReadResult};
 use rebound_sim::results::CheckId;
-use rebound_sim::valkey::{CommandKind, Message, Value};
+use rebound_sim::valkey::{CommandKind, Message, StoredValue};
 
 use crate::transition::StateTransition;
 use crate::wire::{ConnectionDirection, ConnectionOpener};
@@ -117,7 +117,8 @@ impl StateTransition<'_> {
                 ..
             } => {
                 let wrote = kind != CommandKind::BlPop
-                    && (kind != CommandKind::Del || saw != ReadResult::Value(Value::Number(0)));
+                    && (kind != CommandKind::Del
+                        || saw != ReadResult::Value(StoredValue::Number(0)));
                 if outcome == CommandOutcome::Served && wrote {
                     for write in 0..u32::from(writes.count) {
                         self.state.acknowledged |= 1 << (writes.first.0 + write);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientSpec, WorkloadPace};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Action, Plan, StepTiming, TimelineItem};
+use rebound_sim::scenario::{Plan, StepTiming, TimelineAction, TimelineItem};
 use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
 use rebound_sim::world::client_specs;
 
@@ -160,25 +160,25 @@ fn steps(plan: &Plan) -> Vec<(usize, ScriptedStep)> {
 }
 
 /// Returns the steps for `action`, or `None` if arbitrary delays and losses subsume it.
-fn scripted_steps(action: &Action) -> Option<Vec<ScriptedStep>> {
+fn scripted_steps(action: &TimelineAction) -> Option<Vec<ScriptedStep>> {
     match action {
-        Action::Operator(node, commands) => {
+        TimelineAction::Operator(node, commands) => {
             Some(vec![ScriptedStep::Operator(*node, commands.clone())])
         }
-        Action::Crash(node, None) => Some(vec![ScriptedStep::Crash(*node)]),
-        Action::Crash(node, Some(_)) | Action::HostDown(node, _) => Some(vec![
+        TimelineAction::Crash(node, None) => Some(vec![ScriptedStep::Crash(*node)]),
+        TimelineAction::Crash(node, Some(_)) | TimelineAction::HostDown(node, _) => Some(vec![
             ScriptedStep::Crash(*node),
             ScriptedStep::Restart(*node),
         ]),
-        Action::Restart(node) => Some(vec![ScriptedStep::Restart(*node)]),
-        Action::Point(..)
-        | Action::JumpClock(..)
-        | Action::Sentinel(..)
-        | Action::Paths(..)
-        | Action::Reset(_)
-        | Action::Pause(..)
-        | Action::Refuse(..)
-        | Action::Slow(..) => None,
+        TimelineAction::Restart(node) => Some(vec![ScriptedStep::Restart(*node)]),
+        TimelineAction::Point(..)
+        | TimelineAction::JumpClock(..)
+        | TimelineAction::Sentinel(..)
+        | TimelineAction::Paths(..)
+        | TimelineAction::Reset(_)
+        | TimelineAction::Pause(..)
+        | TimelineAction::Refuse(..)
+        | TimelineAction::Slow(..) => None,
     }
 }
 

@@ -7,7 +7,7 @@ use rebound_engine::{
     World,
 };
 use rebound_net::{
-    ConnId, ConnectionSide, HostId, MoreArrivals, NetEvent, Network, NetworkNotification,
+    ConnId, ConnectionSide, HostId, MoreArrivalsHint, NetEvent, Network, NetworkNotification,
     PathProfile, TcpTimers,
 };
 
@@ -42,7 +42,7 @@ impl Hosts {
                 (Ok(_), ConnectionSide::Initiator) => self.awaited -= 1,
                 (Err(why), _) => panic!("a connection ended: {why:?}"),
             }
-            if more == MoreArrivals::No {
+            if more == MoreArrivalsHint::No {
                 break;
             }
         }

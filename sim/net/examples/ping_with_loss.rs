@@ -6,7 +6,7 @@ use rebound_engine::{
     World,
 };
 use rebound_net::{
-    ConnectionSide, HostId, MoreArrivals, NetEvent, Network, NetworkNotification, PathProfile,
+    ConnectionSide, HostId, MoreArrivalsHint, NetEvent, Network, NetworkNotification, PathProfile,
     TcpTimers,
 };
 
@@ -48,7 +48,7 @@ impl World for Hosts {
                         self.network
                             .send(scheduler, now, conn, side, &(message + 1));
                     }
-                    if more == MoreArrivals::No {
+                    if more == MoreArrivalsHint::No {
                         break;
                     }
                 }

@@ -3,13 +3,13 @@
 pub use crate::trace::TcpEvent as Note;
 pub use crate::types::CloseReason as Closing;
 pub use crate::{
-    ConnectionSide as Side, MoreArrivals as More, NetworkNotification as Notice,
+    ConnectionSide as Side, MoreArrivalsHint as More, NetworkNotification as Notice,
     OutgoingMessage as Sending,
 };
 
 use crate::connection::PipePayload;
 use crate::network::Network;
-use crate::types::{ConnId, ConnectionSide, MoreArrivals, NetEvent};
+use crate::types::{ConnId, ConnectionSide, MoreArrivalsHint, NetEvent};
 use rebound_engine::{ListIndex, Scheduler, Time};
 
 /// A handle to a received message, for [`Network::read`]. It is valid until the next send.
@@ -36,7 +36,7 @@ impl<M: Copy> Network<M> {
         scheduler: &mut Scheduler<E>,
         conn: ConnId,
         side: ConnectionSide,
-    ) -> Option<(Arrival, MoreArrivals)> {
+    ) -> Option<(Arrival, MoreArrivalsHint)> {
         let slot = self.head_slot(conn, side)?;
         let (received, more) = self.receive(scheduler, conn, side)?;
         let arrival = received.map_or_else(Arrival::Closed, |_| Arrival::Message(self.stamp(slot)));

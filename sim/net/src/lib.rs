@@ -35,6 +35,6 @@ pub use compat::*;
 pub use network::Network;
 pub use trace::{OutgoingMessage, TcpEvent};
 pub use types::{
-    CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, MoreArrivals, NetEvent,
-    NetworkNotification, PathProfile, Received, TcpTimers,
+    CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, MoreArrivalsHint,
+    NetEvent, NetworkNotification, PathProfile, Received, TcpTimers,
 };

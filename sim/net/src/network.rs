@@ -15,9 +15,9 @@
 //! - ACKs matter only when a cut loses them, because retries can then run out.
 
 use crate::connection::{Connection, PipeItems, PipePayload, TcpState};
-use crate::path::{NONE, Paths};
+use crate::path::{NONE, PathTable};
 use crate::types::{
-    CloseReason, ConnId, ConnectionSide, Direction, HostId, MoreArrivals, NetEvent,
+    CloseReason, ConnId, ConnectionSide, Direction, HostId, MoreArrivalsHint, NetEvent,
     NetworkNotification, PathProfile, Received, TcpTimers,
 };
 use rebound_engine::{RandomChooser, Scheduler, Time, memory};
@@ -34,7 +34,7 @@ pub struct Network<M> {
     pub(super) used: u32,
     /// The slots that this run has used and freed.
     free: Vec<u32>,
-    pub(super) paths: Paths,
+    pub(super) paths: PathTable,
     pub(super) timers: TcpTimers,
     /// Indexed by server: `true` if a process listens.
     pub(super) listening: Vec<bool>,
@@ -66,7 +66,7 @@ impl<M: Copy> Network<M> {
             items: PipeItems::default(),
             used: 0,
             free: Vec::new(),
-            paths: Paths::new(names, servers, profiles, chooser),
+            paths: PathTable::new(names, servers, profiles, chooser),
             timers: tcp,
             listening: vec![true; servers as usize],
             silent: vec![false; names.len()],
@@ -367,7 +367,7 @@ impl<M: Copy> Network<M> {
 
     /// Takes the next arrival at an end, and reports whether more may be due.
     ///
-    /// After [`NetworkNotification::Arrivals`], call this until it returns `None` or [`MoreArrivals::No`], or close the
+    /// After [`NetworkNotification::Arrivals`], call this until it returns `None` or [`MoreArrivalsHint::No`], or close the
     /// end. Later arrivals are announced only after that.
     #[inline]
     pub fn receive<E: Copy + From<NetEvent>>(
@@ -375,14 +375,14 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         conn: ConnId,
         side: ConnectionSide,
-    ) -> Option<(Received<M>, MoreArrivals)> {
+    ) -> Option<(Received<M>, MoreArrivalsHint)> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.index()];
         if end.timed_out {
             end.timed_out = false;
             self.finish(index, side, true);
-            return Some((Err(CloseReason::TimedOut), MoreArrivals::No));
+            return Some((Err(CloseReason::TimedOut), MoreArrivalsHint::No));
         }
         if end.done || end.forgotten {
             return None;
@@ -395,12 +395,12 @@ impl<M: Copy> Network<M> {
         let head = pipe.pop(&mut self.items);
         let (sent_at, content) = (head.timing.sent_at, head.content);
         let more = if pipe.is_empty() {
-            MoreArrivals::No
+            MoreArrivalsHint::No
         } else if pipe.due(&self.items) <= sched.now() {
-            MoreArrivals::Perhaps
+            MoreArrivalsHint::Perhaps
         } else {
             self.arm(sched, index, side);
-            MoreArrivals::No
+            MoreArrivalsHint::No
         };
         self.in_flight -= 1;
         if self.connections[index].pipes[side.sends().index()].cut {
@@ -412,7 +412,7 @@ impl<M: Copy> Network<M> {
             PipePayload::Rst => CloseReason::Reset,
         };
         self.finish(index, side, how == CloseReason::Reset);
-        Some((Err(how), MoreArrivals::No))
+        Some((Err(how), MoreArrivalsHint::No))
     }
 
     /// Returns the slot of `conn`, unless the connection is gone.

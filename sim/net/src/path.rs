@@ -16,7 +16,7 @@ const LOSSES: [&str; 2] = ["forward-losses", "backward-losses"];
 
 /// An ordered pair of hosts.
 #[derive(Clone)]
-pub(super) struct Path {
+pub(super) struct HostPairPath {
     /// Each direction's delay stream, registered on first use.
     latencies: [Option<StreamId>; 2],
     /// Each direction's loss stream, registered once a loss is possible.
@@ -82,15 +82,15 @@ pub(super) struct SegmentRandomDraws {
 }
 
 /// The table of all paths.
-pub(super) struct Paths {
+pub(super) struct PathTable {
     names: Vec<String>,
     servers: u32,
     profiles: Vec<PathProfile>,
-    paths: Vec<Path>,
+    paths: Vec<HostPairPath>,
     faults: Vec<PathFaults>,
 }
 
-impl Paths {
+impl PathTable {
     /// Creates the paths from each of `names` to each of the first `servers`. Streams between
     /// servers are registered at once, and those of clients on first use.
     pub fn new(
@@ -98,10 +98,10 @@ impl Paths {
         servers: u32,
         profiles: Vec<PathProfile>,
         chooser: &mut RandomChooser,
-    ) -> Paths {
+    ) -> PathTable {
         assert!(!profiles.is_empty(), "a network needs a profile");
         assert!(servers as usize <= names.len(), "servers are hosts");
-        let path = Path {
+        let path = HostPairPath {
             latencies: [None; 2],
             losses: [None; 2],
             profiles: [0; 2],
@@ -109,7 +109,7 @@ impl Paths {
             first: NONE,
             last: NONE,
         };
-        let mut paths = Paths {
+        let mut paths = PathTable {
             paths: vec![path; names.len() * servers as usize],
             names: names.to_vec(),
             servers,
@@ -145,11 +145,11 @@ impl Paths {
     }
 
     #[inline]
-    pub fn path(&self, path: u32) -> &Path {
+    pub fn path(&self, path: u32) -> &HostPairPath {
         &self.paths[path as usize]
     }
 
-    pub(crate) fn path_mut(&mut self, path: u32) -> &mut Path {
+    pub(crate) fn path_mut(&mut self, path: u32) -> &mut HostPairPath {
         &mut self.paths[path as usize]
     }
 

@@ -173,7 +173,7 @@ pub type Received<M> = Result<(Time, M), CloseReason>;
 
 /// A hint whether another arrival is due at the same instant.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum MoreArrivals {
+pub enum MoreArrivalsHint {
     /// Nothing more is due.
     No,
     /// The caller must receive again.

@@ -49,6 +49,7 @@ pub mod results {
 }
 
 pub mod scenario {
+    pub use crate::scenario::TimelineAction as Action;
     pub use crate::scenario::{DisplayNames as Names, HostSelector as Selector};
     pub use crate::scenario::{
         LIVE_FALLBACK as AS_DRIVEN, LiveRunObstacle as Drivability,

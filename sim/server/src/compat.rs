@@ -6,11 +6,12 @@ use crate::sentinel::{ConnSlot, Hello, HelloId, HelloLog, InstanceId, SentinelEv
 use crate::valkey::{
     Behaviour, BehaviourRule, Belief, CannotFailOver, ClusterSlotsReplies, Config, ElectionReset,
     InfoFields, InfoFieldsId, InfoFieldsLog, InjectedDefect, MgetValueTable, MigrationFailure,
-    NodeId, Remedy, RemedyTargetRule, ReplId, ReplyValuesRef, Server, TopologyId, TopologyRange,
-    Value, VoteRefusal,
+    NodeId, Remedy, RemedyTargetRule, ReplId, ReplyValuesRef, Server, StoredValue, TopologyId,
+    TopologyRange, VoteRefusal,
 };
 
 pub mod valkey {
+    pub use crate::valkey::StoredValue as Value;
     pub use crate::valkey::{
         BaseVersion as Base, BehaviourRule as Rule, BroadcastPolicy as News, BusDirection as Way,
         ClusterInfo as ClusterSurvey, ConfigSetting as Setting, Dataset as Data,
@@ -97,7 +98,7 @@ impl ElectionReset {
 impl MgetValueTable {
     #[doc(hidden)]
     #[deprecated(note = "renamed to `store`")]
-    pub fn keep(&mut self, values: impl Iterator<Item = Value>) -> ReplyValuesRef {
+    pub fn keep(&mut self, values: impl Iterator<Item = StoredValue>) -> ReplyValuesRef {
         self.store(values)
     }
 }

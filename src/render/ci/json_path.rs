@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{Action, HostRole, PathFault, Plan, StepTiming};
+use rebound_sim::scenario::{HostRole, PathFault, Plan, StepTiming, TimelineAction};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{NodeId, ServerEvent};
 
@@ -36,14 +36,14 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
 }
 
 /// Returns whether `event` can be the start of `action`, its end or the reply to it.
-fn can_cause(action: &Action, event: &Event) -> bool {
+fn can_cause(action: &TimelineAction, event: &Event) -> bool {
     match *event {
         Event::Fault { of, from, .. } => fault(action).is_some_and(|(kind, node)| {
             kind == of && node.is_none_or(|node| HostId(u32::from(node.0)) == from)
         }),
         Event::Node(node, ServerEvent::Operator { command, .. }) => {
             let mut commands = action.commands().iter();
-            matches!(action, Action::Operator(to, _) if *to == node)
+            matches!(action, TimelineAction::Operator(to, _) if *to == node)
                 && commands.any(|sent| sent.kind() == command)
         }
         Event::Node(..) | Event::Net(_) | Event::Client(..) | Event::Sentinel { .. } => false,
@@ -51,9 +51,9 @@ fn can_cause(action: &Action, event: &Event) -> bool {
 }
 
 /// Returns the kind of fault that `action` injects, and the node if it targets one.
-fn fault(action: &Action) -> Option<(FaultKind, Option<NodeId>)> {
+fn fault(action: &TimelineAction) -> Option<(FaultKind, Option<NodeId>)> {
     match *action {
-        Action::Paths(_, fault, _) => {
+        TimelineAction::Paths(_, fault, _) => {
             let kind = match fault {
                 PathFault::Cut(_) => FaultKind::Cut,
                 PathFault::Clog(_) => FaultKind::Clog,
@@ -62,16 +62,17 @@ fn fault(action: &Action) -> Option<(FaultKind, Option<NodeId>)> {
             };
             Some((kind, None))
         }
-        Action::Reset(_) => Some((FaultKind::Reset, None)),
-        Action::Pause(node, _) => Some((FaultKind::Pause, Some(node))),
-        Action::Refuse(node, _) => Some((FaultKind::Refuse, Some(node))),
-        Action::Slow(node, ..) => Some((FaultKind::Slow, Some(node))),
-        Action::Crash(node, _) => Some((FaultKind::Crash, Some(node))),
-        Action::HostDown(node, _) => Some((FaultKind::HostDown, Some(node))),
-        Action::Restart(node) => Some((FaultKind::Restart, Some(node))),
-        Action::Operator(..) | Action::Point(..) | Action::Sentinel(..) | Action::JumpClock(..) => {
-            None
-        }
+        TimelineAction::Reset(_) => Some((FaultKind::Reset, None)),
+        TimelineAction::Pause(node, _) => Some((FaultKind::Pause, Some(node))),
+        TimelineAction::Refuse(node, _) => Some((FaultKind::Refuse, Some(node))),
+        TimelineAction::Slow(node, ..) => Some((FaultKind::Slow, Some(node))),
+        TimelineAction::Crash(node, _) => Some((FaultKind::Crash, Some(node))),
+        TimelineAction::HostDown(node, _) => Some((FaultKind::HostDown, Some(node))),
+        TimelineAction::Restart(node) => Some((FaultKind::Restart, Some(node))),
+        TimelineAction::Operator(..)
+        | TimelineAction::Point(..)
+        | TimelineAction::Sentinel(..)
+        | TimelineAction::JumpClock(..) => None,
     }
 }
 

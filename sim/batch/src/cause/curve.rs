@@ -29,7 +29,7 @@ pub(super) struct ReproductionCurve {
 }
 
 /// An interval in which the share changes significantly.
-pub(super) struct ReproductionJump<'d> {
+pub(super) struct ReproductionRateChange<'d> {
     pub from: Time,
     pub until: Time,
     pub before: u64,
@@ -107,14 +107,17 @@ impl ReproductionCurve {
     }
 
     /// Returns the jumps in order of time, each with the random choices made during it.
-    pub fn decisive_jumps<'d>(&self, decided: &'d [RecordedChoice]) -> Vec<ReproductionJump<'d>> {
+    pub fn decisive_jumps<'d>(
+        &self,
+        decided: &'d [RecordedChoice],
+    ) -> Vec<ReproductionRateChange<'d>> {
         let between = |from: Time, until: Time| {
             let choices = decided.iter();
             choices.filter(move |choice| choice.at >= from && choice.at < until)
         };
         let turns = self.jumps().map(|(one, other)| {
             let (from, until) = (self.times[one.0], self.times[other.0]);
-            ReproductionJump {
+            ReproductionRateChange {
                 from,
                 until,
                 before: one.1,
@@ -129,7 +132,7 @@ impl ReproductionCurve {
             .then(|| {
                 let mut choices: Vec<&RecordedChoice> = between(Time::ZERO, Time(1)).collect();
                 choices.sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
-                ReproductionJump {
+                ReproductionRateChange {
                     from: Time::ZERO,
                     until: Time::ZERO,
                     before: self.seeds,

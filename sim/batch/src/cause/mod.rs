@@ -23,7 +23,7 @@ use crate::error::Error;
 use crate::shrink::{describe_step, select_finding};
 use crate::summary;
 use crate::verify::RunSpec;
-use curve::{ReproductionCurve, ReproductionJump};
+use curve::{ReproductionCurve, ReproductionRateChange};
 use variations::{RunVariation, VariationRunner};
 
 #[doc(hidden)]
@@ -80,7 +80,7 @@ pub fn cause(case: &RunSpec, check: Option<CheckId>, threads: usize) -> Result<C
 /// Ablates the choices of a jump, and attaches the story lines that lead up to it.
 fn analyse_jump(
     variations: &VariationRunner,
-    jump: &ReproductionJump<'_>,
+    jump: &ReproductionRateChange<'_>,
     story: &[StoryLine],
 ) -> Result<DecisiveInterval, Error> {
     let choices = jump.choices.iter().copied().take(MAX_ABLATIONS);

@@ -15,7 +15,7 @@ use crate::panics::{catch_panic, catch_run_panic};
 use crate::seeds::Seeds;
 
 /// The runs of a scenario under the unmodified model.
-pub(super) struct UnmodifiedRuns<'a> {
+pub(super) struct BaselineRuns<'a> {
     /// The scenario, with the event budget for mutants.
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
@@ -33,7 +33,7 @@ struct RunDigest {
     found: Vec<String>,
 }
 
-impl<'a> UnmodifiedRuns<'a> {
+impl<'a> BaselineRuns<'a> {
     /// Runs the unmodified model.
     ///
     /// # Errors
@@ -42,7 +42,7 @@ impl<'a> UnmodifiedRuns<'a> {
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         seeds: &'a Seeds,
-    ) -> Result<UnmodifiedRuns<'a>, Error> {
+    ) -> Result<BaselineRuns<'a>, Error> {
         let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
         let mut run =
             |seed| catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace));
@@ -68,7 +68,7 @@ impl<'a> UnmodifiedRuns<'a> {
             trace_hash: run.trace_hash.clone(),
             found: run.found().map(str::to_owned).collect(),
         };
-        Ok(UnmodifiedRuns {
+        Ok(BaselineRuns {
             plan: Arc::new(with_event_budget(plan, &runs)),
             behaviour,
             seeds,

@@ -16,7 +16,7 @@ use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
 
-use detection::UnmodifiedRuns;
+use detection::BaselineRuns;
 
 pub use report::{Mutant, MutantOutcome, MutateReport, ScenarioMutants};
 
@@ -56,7 +56,7 @@ pub fn mutate(
     observer: &mut impl ProgressListener<MutateProgress>,
 ) -> Result<MutateReport, Error> {
     let threads = memory_limit::max_threads(options.threads, options.plans.iter().map(Arc::as_ref));
-    let mut work = ProgressThreadPool {
+    let mut work = MutationJobRunner {
         pool: Pool::new(threads, ResultOrder::OfJobs),
         tried: 0,
         of: (options.plans.len() * (1 + options.defects.len())) as u64,
@@ -64,7 +64,7 @@ pub fn mutate(
     };
     let unmodified = work.run_all(options.plans.iter().collect(), |plan| {
         let behaviour = options.behaviour.unwrap_or(plan.behaviour);
-        UnmodifiedRuns::run(plan, behaviour, &options.seeds)
+        BaselineRuns::run(plan, behaviour, &options.seeds)
     })?;
     let mut pairs = Vec::new();
     for (index, unmodified) in unmodified.iter().enumerate() {
@@ -92,14 +92,14 @@ pub fn mutate(
 }
 
 /// A thread pool that reports progress across several batches of jobs.
-struct ProgressThreadPool<'a, O> {
+struct MutationJobRunner<'a, O> {
     pool: Pool,
     tried: u64,
     of: u64,
     observer: &'a mut O,
 }
 
-impl<O: ProgressListener<MutateProgress>> ProgressThreadPool<'_, O> {
+impl<O: ProgressListener<MutateProgress>> MutationJobRunner<'_, O> {
     /// Runs `jobs` and returns their results in order.
     fn run_all<J: Send, T: Send>(
         &mut self,

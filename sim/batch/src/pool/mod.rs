@@ -144,8 +144,8 @@ impl Pool {
         work: impl Fn(&mut S, J) -> Result<T, E> + Sync,
         tick: impl FnMut(&[T]) -> ControlFlow<()>,
     ) -> Result<Vec<T>, E> {
-        struct All<T, F>(Vec<T>, F);
-        impl<T, F: FnMut(&[T]) -> ControlFlow<()>> JobResultCollector<T> for All<T, F> {
+        struct CollectAllResults<T, F>(Vec<T>, F);
+        impl<T, F: FnMut(&[T]) -> ControlFlow<()>> JobResultCollector<T> for CollectAllResults<T, F> {
             fn done(&mut self, _: usize, result: T) {
                 self.0.push(result);
             }
@@ -153,7 +153,7 @@ impl Pool {
                 (self.1)(&self.0)
             }
         }
-        let mut all = All(Vec::new(), tick);
+        let mut all = CollectAllResults(Vec::new(), tick);
         let pool = Pool::new(self.threads, ResultOrder::OfJobs);
         pool.run(jobs, state, |own, job, _| work(own, job).into(), &mut all)?;
         Ok(all.0)

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_sim::results::RunReport;
-use rebound_sim::scenario::{Action, PathFault, Plan, SentinelAction};
+use rebound_sim::scenario::{PathFault, Plan, SentinelAction, TimelineAction};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
 
@@ -58,23 +58,25 @@ impl FindingHazard {
     }
 }
 
-fn action_kinds(action: &Action) -> Vec<&'static str> {
+fn action_kinds(action: &TimelineAction) -> Vec<&'static str> {
     let one = match action {
-        Action::Operator(_, commands) => return commands.iter().map(command_kind).collect(),
-        Action::JumpClock(..) => "a clock jump",
-        Action::Point(..) | Action::Restart(_) => return Vec::new(),
-        Action::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
-        Action::Sentinel(..) => "a fault of a Sentinel",
-        Action::Paths(_, PathFault::Cut(_), _) => "cut",
-        Action::Paths(_, PathFault::Clog(_), _) => "clog",
-        Action::Paths(_, PathFault::Spike(_), _) => "spike",
-        Action::Paths(_, PathFault::Loss(_), _) => "loss",
-        Action::Reset(_) => "reset",
-        Action::Pause(..) => "pause",
-        Action::Refuse(..) => "refuse",
-        Action::Slow(..) => "slow",
-        Action::Crash(..) => "crash",
-        Action::HostDown(..) => "host_down",
+        TimelineAction::Operator(_, commands) => {
+            return commands.iter().map(command_kind).collect();
+        }
+        TimelineAction::JumpClock(..) => "a clock jump",
+        TimelineAction::Point(..) | TimelineAction::Restart(_) => return Vec::new(),
+        TimelineAction::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
+        TimelineAction::Sentinel(..) => "a fault of a Sentinel",
+        TimelineAction::Paths(_, PathFault::Cut(_), _) => "cut",
+        TimelineAction::Paths(_, PathFault::Clog(_), _) => "clog",
+        TimelineAction::Paths(_, PathFault::Spike(_), _) => "spike",
+        TimelineAction::Paths(_, PathFault::Loss(_), _) => "loss",
+        TimelineAction::Reset(_) => "reset",
+        TimelineAction::Pause(..) => "pause",
+        TimelineAction::Refuse(..) => "refuse",
+        TimelineAction::Slow(..) => "slow",
+        TimelineAction::Crash(..) => "crash",
+        TimelineAction::HostDown(..) => "host_down",
     };
     vec![one]
 }

@@ -1,7 +1,7 @@
 //! The life cycle of a command: issuing, sending, resending and completing it.
 
 use super::Client;
-use super::generate::{CommandBody, GeneratedCommand, generate, inner_command};
+use super::generate::{CommandRequests, GeneratedCommand, generate, inner_command};
 use super::in_flight::{CommandResult, InFlightCommand};
 use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
@@ -109,7 +109,7 @@ impl Client {
         let place = self.store(member);
         let entry = self.batches.at(batch);
         entry.members.push(place);
-        entry.transaction = matches!(member.body, CommandBody::Transaction { .. });
+        entry.transaction = matches!(member.body, CommandRequests::Transaction { .. });
     }
 
     #[inline]
@@ -179,7 +179,7 @@ impl Client {
                     .push(Effect::Send(ConnSlot(slot), Request { tag, command }));
             };
             match member.body {
-                CommandBody::Single(command) => {
+                CommandRequests::Single(command) => {
                     if let Command::BlPop { timeout_ms, .. } = command {
                         limit = match timeout_ms {
                             0 => Duration(u64::MAX),
@@ -188,7 +188,7 @@ impl Client {
                     }
                     say(command);
                 }
-                CommandBody::Transaction { keys, at, first } => {
+                CommandRequests::Transaction { keys, at, first } => {
                     say(Command::Multi);
                     for index in 0..spec.workload.transaction_size {
                         say(inner_command(&spec.workload, keys, at, first, index));

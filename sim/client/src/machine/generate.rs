@@ -25,7 +25,7 @@ fn first_key_with_tag(spec: &ClientSpec, base: u32, key: u32, count: u32, free: 
 
 /// The requests that make up a command.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) enum CommandBody {
+pub(super) enum CommandRequests {
     Single(Command),
     /// `MULTI`, commands on the key space that starts at `keys`, then `EXEC`.
     Transaction {
@@ -39,7 +39,7 @@ pub(super) enum CommandBody {
 #[derive(Copy, Clone, Debug, Hash)]
 pub(super) struct GeneratedCommand {
     pub kind: CommandKind,
-    pub body: CommandBody,
+    pub body: CommandRequests,
     /// The first key, or zero for a command without keys.
     pub key: u32,
     /// The hash slot of the keys, in a cluster.
@@ -53,7 +53,7 @@ impl GeneratedCommand {
     pub(super) const fn keyless(kind: CommandKind, command: Command) -> GeneratedCommand {
         GeneratedCommand {
             kind,
-            body: CommandBody::Single(command),
+            body: CommandRequests::Single(command),
             key: 0,
             slot: None,
             writes: WriteRange::NONE,
@@ -139,7 +139,7 @@ pub(super) fn generate(
             count = workload.transaction_writes();
             let size = u32::from(workload.transaction_size);
             let from = first_key_with_tag(spec, strings, key, size, string);
-            let body = CommandBody::Transaction {
+            let body = CommandRequests::Transaction {
                 keys: strings,
                 at: from.wrapping_sub(strings),
                 first,
@@ -163,19 +163,19 @@ pub(super) fn generate(
     }
 }
 
-impl From<Command> for CommandBody {
-    fn from(command: Command) -> CommandBody {
-        CommandBody::Single(command)
+impl From<Command> for CommandRequests {
+    fn from(command: Command) -> CommandRequests {
+        CommandRequests::Single(command)
     }
 }
 
-impl CommandBody {
+impl CommandRequests {
     /// Returns the command's kind as the trace reports it.
     #[inline(always)]
     fn kind(self) -> CommandKind {
         match self {
-            CommandBody::Single(command) => command.kind(),
-            CommandBody::Transaction { .. } => CommandKind::Exec,
+            CommandRequests::Single(command) => command.kind(),
+            CommandRequests::Transaction { .. } => CommandKind::Exec,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The state of a command between its issue and its completion, and the trace events for both.
 
-use super::generate::{CommandBody, GeneratedCommand};
+use super::generate::{CommandRequests, GeneratedCommand};
 use crate::event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use crate::spec::ClientSpec;
 use rebound_engine::{Duration, Time};
@@ -20,7 +20,7 @@ pub(super) enum CommandResult {
 pub(super) struct InFlightCommand {
     pub number: u32,
     pub kind: CommandKind,
-    pub body: CommandBody,
+    pub body: CommandRequests,
     /// The first key, or zero for a command without keys.
     pub key: u32,
     /// The hash slot of the keys, in a cluster.
@@ -80,8 +80,8 @@ impl InFlightCommand {
             kind: self.kind,
             writes: self.writes,
             keys: match self.body {
-                CommandBody::Single(_) => WrittenKeys::one(self.key),
-                CommandBody::Transaction { keys: base, at, .. } => WrittenKeys {
+                CommandRequests::Single(_) => WrittenKeys::one(self.key),
+                CommandRequests::Transaction { keys: base, at, .. } => WrittenKeys {
                     base,
                     at,
                     of: spec.workload.keys,
@@ -104,8 +104,8 @@ impl InFlightCommand {
             writes: self.writes,
             from: self.from,
             key: match self.body {
-                CommandBody::Single(Command::Subscribe(channel)) => channel,
-                CommandBody::Single(_) | CommandBody::Transaction { .. } => self.key,
+                CommandRequests::Single(Command::Subscribe(channel)) => channel,
+                CommandRequests::Single(_) | CommandRequests::Transaction { .. } => self.key,
             },
             saw: self.saw,
         }

@@ -26,7 +26,7 @@ use self::commands::NO_WORKER;
 use self::discovery::PrimaryProbe;
 use self::fast_path::ClientFastPath;
 use self::in_flight::InFlightCommand;
-use self::replies::PendingRedirectMove;
+use self::replies::PendingPrimarySwitch;
 use self::sentinels::SentinelDiscovery;
 use self::subscriptions::Subscription;
 use self::topology::TopologyState;
@@ -97,7 +97,7 @@ pub struct Client {
     batches: BatchTable,
     command_index: CommandIndex,
     conns: ConnPool,
-    moving: Option<PendingRedirectMove>,
+    moving: Option<PendingPrimarySwitch>,
     probe: PrimaryProbe,
     sentinels: SentinelDiscovery,
     workers: Vec<WorkloadWorker>,

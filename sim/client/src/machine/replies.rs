@@ -2,21 +2,21 @@
 
 use super::Client;
 use super::epochs::node_of;
-use super::generate::CommandBody;
+use super::generate::CommandRequests;
 use super::in_flight::CommandResult;
 use super::subscriptions::Subscription;
 use crate::event::{ClientEvent, CommandOutcome, ReadResult};
 use crate::interface::{Context, Effect};
 use crate::policy::{
-    ApplicationAction, ErrorAction, PipelineRetry, RedirectAction, RedirectConnection,
-    RedirectScope,
+    ErrorAction, PipelineRetry, RedirectAction, RedirectConnection, RedirectScope,
+    SurfacedRedirectHandling,
 };
 use crate::spec::ClientSpec;
 use crate::tables::batches::{AfterBackoffAction, BatchState, BatchWaitReason};
 use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::Time;
 use rebound_server::valkey::{
-    Addr, Command, ErrorKind, NodeId, Redirect, RedirectKind, Reply, Value,
+    Addr, Command, ErrorKind, NodeId, Redirect, RedirectKind, Reply, StoredValue,
 };
 
 /// The connection on which a reply arrived.
@@ -34,7 +34,7 @@ pub(super) struct ReplyConnection {
 
 /// A move of the whole client to a redirect's target. Concurrent redirects share its dial.
 #[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct PendingRedirectMove {
+pub(super) struct PendingPrimarySwitch {
     pub slot: u32,
     pub to: Addr,
     /// The batch that started the move.
@@ -74,9 +74,9 @@ pub(super) fn classify_reply(reply: Reply) -> CommandResult {
 #[inline]
 pub(super) fn read_result(reply: Reply) -> ReadResult {
     match reply {
-        Reply::Nil => ReadResult::Value(Value::Absent),
-        Reply::Int(number) => ReadResult::Value(Value::Number(number)),
-        Reply::Value(write) => ReadResult::Value(Value::Text(write)),
+        Reply::Nil => ReadResult::Value(StoredValue::Absent),
+        Reply::Int(number) => ReadResult::Value(StoredValue::Number(number)),
+        Reply::Value(write) => ReadResult::Value(StoredValue::Text(write)),
         Reply::Elements(elements) => ReadResult::Elements(elements),
         Reply::Ok
         | Reply::Pong
@@ -228,7 +228,7 @@ impl Client {
                 return;
             }
         };
-        if let CommandBody::Single(Command::Subscribe(channel)) =
+        if let CommandRequests::Single(Command::Subscribe(channel)) =
             self.in_flight[member as usize].body
             && outcome == CommandOutcome::Served
         {
@@ -395,12 +395,12 @@ impl Client {
             let tries = entry.application_retries;
             entry.application_retries += 1;
             match policy.application {
-                ApplicationAction::Retry { attempts, backoff } if tries < attempts => {
+                SurfacedRedirectHandling::Retry { attempts, backoff } if tries < attempts => {
                     self.record_hops(spec, ctx, batch, source);
                     let wait = backoff.wait(tries, "application-wait", ctx);
                     self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Follow(to));
                 }
-                ApplicationAction::GiveUp | ApplicationAction::Retry { .. } => {
+                SurfacedRedirectHandling::GiveUp | SurfacedRedirectHandling::Retry { .. } => {
                     self.fail(ctx, batch, CommandOutcome::Redirect);
                 }
             }
@@ -536,7 +536,7 @@ impl Client {
                 self.clear_results(batch);
                 if self.moving.is_none() {
                     let slot = self.dial(spec, ctx, ConnectionPurpose::Move, to);
-                    self.moving = Some(PendingRedirectMove {
+                    self.moving = Some(PendingPrimarySwitch {
                         slot,
                         to,
                         leader: batch,

@@ -119,7 +119,7 @@ pub struct Policy {
     /// The part of a pipeline that is resent when one of its commands is redirected.
     pub batch: PipelineRetry,
     /// The application's response to a redirect that surfaces as an error.
-    pub application: ApplicationAction,
+    pub application: SurfacedRedirectHandling,
     /// Discovery of the primary through Sentinel; `null` for a library that does not use Sentinel.
     #[serde(default)]
     pub sentinel: Option<SentinelPolicy>,
@@ -294,7 +294,7 @@ pub enum DisconnectAction {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 #[serde(rename = "Application")]
-pub enum ApplicationAction {
+pub enum SurfacedRedirectHandling {
     /// Gives up.
     GiveUp,
     /// Resends the command to the redirect's target.

@@ -3,8 +3,8 @@
 
 use super::ClientLibraryPreset;
 use crate::policy::{
-    ApplicationAction, Backoff, DisconnectAction, EpochPolicy, ErrorAction, PipelineRetry, Policy,
-    QueryConnection, RedirectAction, RedirectConnection, RedirectScope, TimeoutAction,
+    Backoff, DisconnectAction, EpochPolicy, ErrorAction, PipelineRetry, Policy, QueryConnection,
+    RedirectAction, RedirectConnection, RedirectScope, SurfacedRedirectHandling, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -164,7 +164,7 @@ pub(super) fn warm() -> Policy {
         refresh: None,
         refresh_delay: Backoff::NONE,
         batch: PipelineRetry::Each,
-        application: ApplicationAction::GiveUp,
+        application: SurfacedRedirectHandling::GiveUp,
         sentinel: None,
         cluster: None,
     }

@@ -3,8 +3,8 @@
 use super::ClientLibraryPreset;
 use super::neutral::{retry, warm};
 use crate::policy::{
-    ApplicationAction, Backoff, ErrorAction, PipelineRetry, Policy, RedirectAction,
-    RedirectConnection, RedirectScope,
+    Backoff, ErrorAction, PipelineRetry, Policy, RedirectAction, RedirectConnection, RedirectScope,
+    SurfacedRedirectHandling,
 };
 use rebound_engine::Duration;
 
@@ -173,7 +173,7 @@ pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
     represents: "the same; the application goes where the error points, 10 times, 10 ms to 1 s apart",
     source: "valkey-io/valkey-py bdcbafa; the delays are redis-py's, 34817ce: _defaults.py:37-39",
     build: || Policy {
-        application: ApplicationAction::Retry {
+        application: SurfacedRedirectHandling::Retry {
             attempts: 10,
             backoff: Backoff::exponential(Duration::millis(10), Duration::secs(1)),
         },

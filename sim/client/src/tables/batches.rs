@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::pool::{ConnectionPurpose, PooledConn};
 use super::tournament::TournamentTree;
-use super::unhashed::Unhashed;
+use super::unhashed::ExcludedFromHash;
 use crate::event::CommandOutcome;
 use rebound_engine::{Time, prefetch};
 use rebound_server::valkey::{Addr, Redirect};
@@ -84,7 +84,7 @@ pub(crate) struct CommandBatch {
     /// The failure that caused a search, which becomes the outcome if no primary is found.
     pub cause: CommandOutcome,
     /// The previous and next batch in the list of those that await replies on the connection.
-    neighbours: Unhashed<[Option<u16>; 2]>,
+    neighbours: ExcludedFromHash<[Option<u16>; 2]>,
 }
 
 impl CommandBatch {
@@ -128,9 +128,9 @@ pub(crate) struct BatchTable {
     free: Vec<u16>,
     /// A lower bound on all deadlines.
     pub earliest: Time,
-    deadlines: Unhashed<TournamentTree>,
+    deadlines: ExcludedFromHash<TournamentTree>,
     /// Parked batches have the key zero.
-    parked: Unhashed<TournamentTree>,
+    parked: ExcludedFromHash<TournamentTree>,
 }
 
 impl Default for BatchTable {
@@ -139,8 +139,8 @@ impl Default for BatchTable {
             table: Vec::with_capacity(1),
             free: Vec::with_capacity(8),
             earliest: Time::NEVER,
-            deadlines: Unhashed::default(),
-            parked: Unhashed::default(),
+            deadlines: ExcludedFromHash::default(),
+            parked: ExcludedFromHash::default(),
         }
     }
 }
@@ -201,7 +201,7 @@ impl BatchTable {
                 error_retries: 0,
                 application_retries: 0,
                 cause: CommandOutcome::Disconnected,
-                neighbours: Unhashed::default(),
+                neighbours: ExcludedFromHash::default(),
             });
             self.table.len() as u16 - 1
         });

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::tournament::TournamentTree;
-use super::unhashed::Unhashed;
+use super::unhashed::ExcludedFromHash;
 use rebound_engine::{Time, prefetch};
 use rebound_server::valkey::{Addr, CommandKind};
 
@@ -65,9 +65,9 @@ pub(crate) struct PooledConn {
     /// The number of batches that await replies.
     pub load: u32,
     /// The head of the linked list of those batches: the one sent last.
-    pub(super) latest: Unhashed<Option<u16>>,
+    pub(super) latest: ExcludedFromHash<Option<u16>>,
     /// The position in the order of dialling.
-    number: Unhashed<u32>,
+    number: ExcludedFromHash<u32>,
     /// True during a transaction, when no other command may be sent.
     pub held: bool,
     /// The server may still be in MULTI.
@@ -181,7 +181,7 @@ pub(crate) struct ConnPool {
     free: Vec<u32>,
     /// The slots that are in use and not abandoned, oldest first.
     pool: VecDeque<u32>,
-    index: Unhashed<ConnectionPoolIndex>,
+    index: ExcludedFromHash<ConnectionPoolIndex>,
     /// Abandoned connections in the order in which they close.
     pub lingering: VecDeque<LingeringConn>,
     /// A lower bound on all dial timeouts.
@@ -198,7 +198,7 @@ impl Default for ConnPool {
             table: Vec::with_capacity(2),
             free: Vec::with_capacity(4),
             pool: VecDeque::with_capacity(4),
-            index: Unhashed::default(),
+            index: ExcludedFromHash::default(),
             lingering: VecDeque::new(),
             earliest: Time::NEVER,
             scratch: Vec::new(),
@@ -259,8 +259,8 @@ impl ConnPool {
                 node: addr,
                 generation: 0,
                 load: 0,
-                latest: Unhashed(None),
-                number: Unhashed(0),
+                latest: ExcludedFromHash(None),
+                number: ExcludedFromHash(0),
                 held: false,
                 dirty: false,
                 abandoned: false,

@@ -195,7 +195,7 @@ fn p8_surfaces() {
         let policy = get(name);
         assert!(policy.capa);
         assert_eq!(policy.redirect, RedirectAction::Surface);
-        assert_eq!(policy.application, ApplicationAction::GiveUp);
+        assert_eq!(policy.application, SurfacedRedirectHandling::GiveUp);
     }
     assert_eq!(
         get("valkey-java-plain").command_timeout,
@@ -203,7 +203,7 @@ fn p8_surfaces() {
     );
     assert!(matches!(
         get("valkey-py-retry").application,
-        ApplicationAction::Retry { attempts: 10, .. }
+        SurfacedRedirectHandling::Retry { attempts: 10, .. }
     ));
 }
 

@@ -10,8 +10,8 @@ use rebound_engine::{RandomChooser, Time};
 use rebound_host::resp::{RespDecoder, encode};
 use rebound_net::{CloseReason, ConnId, ConnectFailure, HostId, TcpEvent};
 use rebound_sim::client::{
-    Client, ClientEvent, ClientId, ClientSpec, ClientStreams, CommandOutcome, ConnSlot, Context,
-    Effect, Input, WaitReason,
+    Client, ClientEvent, ClientId, ClientRandomStreams, ClientSpec, CommandOutcome, ConnSlot,
+    Context, Effect, Input, WaitReason,
 };
 use rebound_sim::scenario::LIVE_FALLBACK;
 use rebound_sim::scenario::request::request;
@@ -46,7 +46,7 @@ struct LiveClient {
     client: Client,
     group: usize,
     slots: BTreeMap<u32, LiveConnection>,
-    streams: ClientStreams,
+    streams: ClientRandomStreams,
 }
 
 /// The mutable state of all clients.
@@ -82,7 +82,10 @@ impl LiveClients {
                 client,
                 group,
                 slots: BTreeMap::new(),
-                streams: ClientStreams::new(&plan.client_name(ClientId(number)), &mut chooser),
+                streams: ClientRandomStreams::new(
+                    &plan.client_name(ClientId(number)),
+                    &mut chooser,
+                ),
             }
         });
         let ports = ports.collect();

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rebound_engine::Time;
-use rebound_sim::scenario::{Action, Plan};
+use rebound_sim::scenario::{Plan, TimelineAction};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{FaultKind, Record, Sink};
 use rebound_sim::valkey::{Addr, Command, NodeId, ReplicationStatus};
@@ -308,7 +308,7 @@ fn sentinel_listeners(
 /// one must come from the other.
 fn has_self_replication(plan: &Plan) -> bool {
     plan.timeline.iter().any(|item| {
-        let Action::Operator(node, commands) = &item.action else {
+        let TimelineAction::Operator(node, commands) = &item.action else {
             return false;
         };
         let own = |to: &Addr| plan.addresses.node(*to) == Some(*node);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{
-    Action, Faults, LiveRunObstacle, Plan, StepTiming, TimelineItem, live_obstacles,
+    Faults, LiveRunObstacle, Plan, StepTiming, TimelineAction, TimelineItem, live_obstacles,
 };
 use rebound_sim::world::random_faults;
 
@@ -51,21 +51,21 @@ pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveRunObst
 }
 
 /// Returns `action` with its duration set to `lasts`.
-fn with_duration(action: &Action, lasts: Duration) -> Action {
+fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
     match action.clone() {
-        Action::Paths(paths, fault, _) => Action::Paths(paths, fault, lasts),
-        Action::Pause(node, _) => Action::Pause(node, lasts),
-        Action::Refuse(node, _) => Action::Refuse(node, lasts),
-        Action::Slow(node, factor, _) => Action::Slow(node, factor, lasts),
-        Action::Crash(node, Some(_)) => Action::Crash(node, Some(lasts)),
-        Action::HostDown(node, _) => Action::HostDown(node, lasts),
-        other @ (Action::Operator(..)
-        | Action::Point(..)
-        | Action::Sentinel(..)
-        | Action::Reset(_)
-        | Action::Crash(_, None)
-        | Action::JumpClock(..)
-        | Action::Restart(_)) => other,
+        TimelineAction::Paths(paths, fault, _) => TimelineAction::Paths(paths, fault, lasts),
+        TimelineAction::Pause(node, _) => TimelineAction::Pause(node, lasts),
+        TimelineAction::Refuse(node, _) => TimelineAction::Refuse(node, lasts),
+        TimelineAction::Slow(node, factor, _) => TimelineAction::Slow(node, factor, lasts),
+        TimelineAction::Crash(node, Some(_)) => TimelineAction::Crash(node, Some(lasts)),
+        TimelineAction::HostDown(node, _) => TimelineAction::HostDown(node, lasts),
+        other @ (TimelineAction::Operator(..)
+        | TimelineAction::Point(..)
+        | TimelineAction::Sentinel(..)
+        | TimelineAction::Reset(_)
+        | TimelineAction::Crash(_, None)
+        | TimelineAction::JumpClock(..)
+        | TimelineAction::Restart(_)) => other,
     }
 }
 

@@ -6,7 +6,7 @@ use std::rc::{Rc, Weak};
 use rebound_engine::{Duration, Time};
 use rebound_net::{Direction, HostId};
 use rebound_sim::scenario::{
-    Action, MONITORED, PathFault, SentinelAction, SentinelTarget, StepTiming, Trigger,
+    MONITORED, PathFault, SentinelAction, SentinelTarget, StepTiming, TimelineAction, Trigger,
 };
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_sim::trace::{Event, FaultKind};
@@ -115,7 +115,7 @@ impl LiveTimeline {
         let context = &self.context;
         let action = &context.plan.timeline[item].action;
         context.record_mark(format!("timeline[{item}]"));
-        if let Action::Operator(node, commands) = action {
+        if let TimelineAction::Operator(node, commands) = action {
             let (answered, waits) = oneshot::channel();
             let commands = commands.clone();
             // The operator's task ends only with the run.
@@ -129,10 +129,10 @@ impl LiveTimeline {
         None
     }
 
-    fn fault(&self, action: &Action) {
+    fn fault(&self, action: &TimelineAction) {
         let context = &self.context;
         match *action {
-            Action::Paths(ref paths, fault, lasts) => {
+            TimelineAction::Paths(ref paths, fault, lasts) => {
                 let pairs = context.plan.pairs(paths);
                 let number = context.paths.add_fault(pairs.clone(), fault);
                 self.record_path_fault(&pairs, fault, true);
@@ -141,23 +141,23 @@ impl LiveTimeline {
                     timeline.record_path_fault(&pairs, fault, false);
                 });
             }
-            Action::Reset(ref paths) => context.paths.reset(&context.plan.pairs(paths)),
+            TimelineAction::Reset(ref paths) => context.paths.reset(&context.plan.pairs(paths)),
             // A pause applies to the current process, not to one that starts later.
-            Action::Pause(node, _) if !context.is_running(node) => {}
-            Action::Pause(node, lasts) => {
+            TimelineAction::Pause(node, _) if !context.is_running(node) => {}
+            TimelineAction::Pause(node, lasts) => {
                 self.stopped.borrow_mut().push(node);
                 self.context.record_signal(node_letter(node), "SIGSTOP");
                 context.node(node).server.borrow_mut().stop(true);
                 self.after(lasts, move |timeline| timeline.resume(node));
             }
-            Action::Refuse(node, lasts) => {
+            TimelineAction::Refuse(node, lasts) => {
                 let host = context.host(node);
                 context.paths.refuse(host, true);
                 self.after(lasts, move |timeline| {
                     timeline.context.paths.refuse(host, false)
                 });
             }
-            Action::Crash(node, restart) => {
+            TimelineAction::Crash(node, restart) => {
                 self.context.record_signal(node_letter(node), "SIGKILL");
                 context.node(node).server.borrow_mut().kill();
                 self.ended(node, FaultKind::Crash, self.context.now());
@@ -166,13 +166,13 @@ impl LiveTimeline {
                     self.after(after + boot, move |timeline| timeline.restart(node));
                 }
             }
-            Action::Restart(node) => self.restart(node),
-            Action::Sentinel(which, ref action) => act_on_sentinel(self, which, action),
-            Action::Operator(..)
-            | Action::Point(..)
-            | Action::Slow(..)
-            | Action::HostDown(..)
-            | Action::JumpClock(..) => {
+            TimelineAction::Restart(node) => self.restart(node),
+            TimelineAction::Sentinel(which, ref action) => act_on_sentinel(self, which, action),
+            TimelineAction::Operator(..)
+            | TimelineAction::Point(..)
+            | TimelineAction::Slow(..)
+            | TimelineAction::HostDown(..)
+            | TimelineAction::JumpClock(..) => {
                 context.fail("the timeline has a step that cannot run on real servers".to_owned());
             }
         }

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use rebound_engine::{ChoiceValue, Distribution, Duration, RandomChooser, TieBreak, Time};
 use rebound_net::TcpTimers;
 use rebound_sim::scenario::{
-    Action, HostSelector, LIVE_FALLBACK, PathPlan, Plan, SentinelAction, StepTiming, Trigger,
+    HostSelector, LIVE_FALLBACK, PathPlan, Plan, SentinelAction, StepTiming, TimelineAction,
+    Trigger,
 };
 use rebound_sim::valkey::NodeId;
 
@@ -199,7 +200,7 @@ pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
         }
     }
     for item in &mut other.timeline {
-        if let Action::Sentinel(_, SentinelAction::Crash(Some(after))) = &mut item.action {
+        if let TimelineAction::Sentinel(_, SentinelAction::Crash(Some(after))) = &mut item.action {
             *after += below(SENTINEL_START_JITTER);
         }
     }

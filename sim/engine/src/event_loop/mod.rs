@@ -2,7 +2,7 @@
 
 mod prefetcher;
 
-use self::prefetcher::Prefetcher;
+use self::prefetcher::EventCachePrefetcher;
 use crate::chooser::{RandomChooser, StreamId};
 use crate::prefetch::Stage;
 use crate::queue::EventQueue;
@@ -262,7 +262,7 @@ impl<E: Copy> Scheduler<E> {
         limits: &RunLimits,
         draining: bool,
     ) -> Option<StopReason> {
-        let mut prefetcher = world.is_large().then(Prefetcher::default);
+        let mut prefetcher = world.is_large().then(EventCachePrefetcher::default);
         // Before this event count, only the work budget can stop the run.
         let mut next_check = 0;
         while let Some((at, event)) = self.queue.pop_before(end) {

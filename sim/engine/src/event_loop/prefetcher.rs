@@ -18,7 +18,7 @@ const SAMPLE: u32 = 64;
 const BURST_SPAN: Duration = Duration(SAMPLE as u64 * 1_500);
 
 /// The state of the prefetch pipeline.
-pub(crate) struct Prefetcher<E> {
+pub(crate) struct EventCachePrefetcher<E> {
     /// The latest guesses, newest first.
     guessed: Option<[E; 3]>,
     in_burst: bool,
@@ -26,9 +26,9 @@ pub(crate) struct Prefetcher<E> {
     sample: (Time, u32),
 }
 
-impl<E> Default for Prefetcher<E> {
+impl<E> Default for EventCachePrefetcher<E> {
     fn default() -> Self {
-        Prefetcher {
+        EventCachePrefetcher {
             guessed: None,
             in_burst: false,
             sample: (Time::ZERO, 0),
@@ -36,7 +36,7 @@ impl<E> Default for Prefetcher<E> {
     }
 }
 
-impl<E: Copy> Prefetcher<E> {
+impl<E: Copy> EventCachePrefetcher<E> {
     /// Advances the upcoming events by one stage. Call this after each event.
     #[inline(never)]
     pub(crate) fn prefetch<W: World<Event = E>>(

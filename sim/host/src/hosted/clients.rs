@@ -13,7 +13,7 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
     Command, CommandKind, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, RedirectKind,
-    ReplOp, ReplicationStatus, Reply, Request, RequestTag, Role, Script, ServerEvent, Value,
+    ReplOp, ReplicationStatus, Reply, Request, RequestTag, Role, Script, ServerEvent, StoredValue,
     WriteResult,
 };
 
@@ -162,9 +162,9 @@ pub(super) fn translate(
     if let (CommandKind::MGet, Resp::Array(items)) = (kind, reply) {
         let values = items.iter().map(|item| {
             let Resp::Bulk(bytes) = item else {
-                return Value::Absent;
+                return StoredValue::Absent;
             };
-            Value::Text(write_of(bytes))
+            StoredValue::Text(write_of(bytes))
         });
         return Some(Reply::Elements(context.elements.store(values)));
     }

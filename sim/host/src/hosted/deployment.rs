@@ -25,7 +25,7 @@ use super::directory::RunDirectory;
 use super::final_state::IssuedWrites;
 use super::ledger::WriteLedger;
 use super::links::PeerLink;
-use super::monitor::{NodeMonitor, SharedTraceIds};
+use super::monitor::{NodeMonitor, ReplicationAndShardIds};
 use super::server::{HostedServer, owner};
 use super::{addresses, config, warm_up};
 use crate::DebuggerBreakpoint;
@@ -36,7 +36,7 @@ use crate::resp::encode;
 const SPLIT_READ: Probability = Probability::per_million(10_000);
 
 /// The operating system resources of one run.
-struct RunOsResources {
+struct RunDirectoryAndCpuPin {
     seed: u64,
     directory: RunDirectory,
     _processor: Option<CpuPin>,
@@ -50,7 +50,7 @@ pub(super) struct RealServerDeployment {
     pub(super) servers: Vec<HostedServer>,
     pub(super) links: BTreeMap<FileId, PeerLink>,
     pub(super) clients: BTreeMap<FileId, RespConnection>,
-    pub(super) ids: SharedTraceIds,
+    pub(super) ids: ReplicationAndShardIds,
     pub(super) ledger: WriteLedger,
     pub(super) writes: IssuedWrites,
     /// The number of the last message that a client has published.
@@ -64,7 +64,7 @@ pub(super) struct RealServerDeployment {
     pub(super) in_run: bool,
     breakpoint: Option<DebuggerBreakpoint>,
     debugged: bool,
-    resources: Option<RunOsResources>,
+    resources: Option<RunDirectoryAndCpuPin>,
 }
 
 impl RealServerDeployment {
@@ -88,7 +88,7 @@ impl RealServerDeployment {
             binaries,
             links: BTreeMap::new(),
             clients: BTreeMap::new(),
-            ids: SharedTraceIds::default(),
+            ids: ReplicationAndShardIds::default(),
             ledger: WriteLedger::default(),
             writes: IssuedWrites::default(),
             messages: 0,
@@ -287,7 +287,7 @@ impl RealServerProcesses for RealServerDeployment {
         self.servers.iter_mut().for_each(HostedServer::reset);
         self.links.clear();
         self.clients.clear();
-        self.ids = SharedTraceIds::new(&self.plan);
+        self.ids = ReplicationAndShardIds::new(&self.plan);
         self.ledger = WriteLedger::new(
             self.plan.nodes.len(),
             config::padding_bytes(&self.plan).map_or(0, |_| 1),
@@ -304,7 +304,7 @@ impl RealServerProcesses for RealServerDeployment {
             + context
                 .chooser
                 .between(self.stream, "clock", Duration::ZERO, Duration::secs(1));
-        self.resources = Some(RunOsResources {
+        self.resources = Some(RunDirectoryAndCpuPin {
             seed,
             directory: RunDirectory::create()?,
             _processor: CpuPin::to_idlest_processor(),
@@ -315,7 +315,7 @@ impl RealServerProcesses for RealServerDeployment {
         (self.origin, self.in_run) = (context.now.since(Time::ZERO), true);
         self.detach_links();
         // The trace numbers replication IDs by their primaries, and forgets those of the warm-up.
-        self.ids = SharedTraceIds::new(&self.plan);
+        self.ids = ReplicationAndShardIds::new(&self.plan);
         for server in &mut self.servers {
             server.log += "--- The scenario starts here. ---\n";
             if let (InstanceId::Node(node), Some(process)) = (server.party, &server.process)

@@ -17,7 +17,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::addresses;
 use super::deployment::RealServerDeployment;
-use super::monitor::SharedTraceIds;
+use super::monitor::ReplicationAndShardIds;
 use super::server::owner;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -47,7 +47,11 @@ pub(super) struct PeerLink {
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
-fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut SharedTraceIds) -> Option<Message> {
+fn handshake_message(
+    bytes: &[u8],
+    sender: NodeId,
+    ids: &mut ReplicationAndShardIds,
+) -> Option<Message> {
     // A replica's pipelined `REPLCONF`s, and a backlog behind `+CONTINUE`, count as the first part.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
     let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
@@ -305,7 +309,7 @@ mod tests {
     #[test]
     fn the_failover_handshake_fires_its_triggers() {
         let (mut ids, mut link) = (
-            SharedTraceIds::default(),
+            ReplicationAndShardIds::default(),
             PeerLink {
                 in_handshake: true,
                 ..PeerLink::default()

@@ -13,15 +13,15 @@ use super::status::{ClusterNodesLine, ClusterView, NodeStatus};
 
 /// The trace's names for things that several nodes share.
 #[derive(Debug, Default)]
-pub(super) struct SharedTraceIds {
+pub(super) struct ReplicationAndShardIds {
     replids: BTreeMap<String, ReplId>,
     /// For each node, the primary with which its shard was formed.
     shards: Vec<NodeId>,
 }
 
-impl SharedTraceIds {
-    pub(super) fn new(plan: &Plan) -> SharedTraceIds {
-        SharedTraceIds {
+impl ReplicationAndShardIds {
+    pub(super) fn new(plan: &Plan) -> ReplicationAndShardIds {
+        ReplicationAndShardIds {
             replids: BTreeMap::new(),
             shards: plan
                 .addresses
@@ -101,7 +101,7 @@ impl NodeMonitor {
         plan: &Plan,
         me: NodeId,
         now: NodeStatus,
-        ids: &mut SharedTraceIds,
+        ids: &mut ReplicationAndShardIds,
     ) -> Vec<ServerEvent> {
         let mut notes = Vec::new();
         let was_loading = std::mem::replace(&mut self.loading, now.loading);

@@ -4,7 +4,7 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, CommandKind, Value};
+use rebound_server::valkey::{Addr, CommandKind, StoredValue};
 
 /// A command: its client, its sequence number within that client, and its kind.
 pub(crate) type CommandRef = (ClientId, u32, CommandKind);
@@ -15,7 +15,7 @@ pub(super) struct CompletedRead {
     pub command: CommandRef,
     pub from: Addr,
     pub key: u32,
-    pub value: Value,
+    pub value: StoredValue,
     pub issued: Time,
 }
 

@@ -13,7 +13,7 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, CommandKind, NodeId, Value, WriteId};
+use rebound_server::valkey::{Addr, CommandKind, NodeId, StoredValue, WriteId};
 
 /// The writes of one acknowledged command.
 #[derive(Copy, Clone, Debug)]
@@ -65,7 +65,7 @@ impl Check for LostWrite {
             // A pop that found nothing wrote nothing.
             && kind != CommandKind::BlPop
             // Neither did a DEL of a key that was not there.
-            && (kind != CommandKind::Del || saw != ReadResult::Value(Value::Number(0)))
+            && (kind != CommandKind::Del || saw != ReadResult::Value(StoredValue::Number(0)))
         {
             let command = (client, command, kind);
             self.acknowledged.push(AcknowledgedCommand {

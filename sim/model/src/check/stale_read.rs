@@ -9,7 +9,7 @@ use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent, Value,
+    CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent, StoredValue,
 };
 
 pub(super) struct StaleRead {
@@ -106,8 +106,11 @@ impl StaleRead {
         let believed = self.belief(stale);
         let believed = believed.map_or(String::new(), |belief| format!(" ({belief})"));
         let value = match stale.value {
-            Value::Text(write) => names(write).map(|write| format!("the value of {write}")),
-            Value::Absent | Value::Number(_) | Value::List(_) | Value::Stream(_) => None,
+            StoredValue::Text(write) => names(write).map(|write| format!("the value of {write}")),
+            StoredValue::Absent
+            | StoredValue::Number(_)
+            | StoredValue::List(_)
+            | StoredValue::Stream(_) => None,
         };
         let value = value.unwrap_or_else(|| "no value".to_owned());
         let key = self.plan.names().key(stale.key);
@@ -145,7 +148,7 @@ mod tests {
             }
         }
         checks.observe(at(100), &gate(passed_by, GateVerdict::Passed));
-        let event = read(5, Value::Text(WriteId(0)), at(100), at(101));
+        let event = read(5, StoredValue::Text(WriteId(0)), at(100), at(101));
         checks.observe(at(101), &event);
         checks.take_findings()
     }

@@ -10,7 +10,7 @@ use crate::trace::Event;
 use rebound_client::{WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, Value, WriteEffect, WriteId};
+use rebound_server::valkey::{Addr, StoredValue, WriteEffect, WriteId};
 
 /// One write of the run. Its [`WriteId`] is its index.
 #[derive(Copy, Clone, Debug)]
@@ -64,7 +64,7 @@ pub struct StaleValue {
     /// The key that was read.
     pub key: u32,
     /// The value that was returned.
-    pub value: Value,
+    pub value: StoredValue,
     /// The time at which the read was issued.
     pub issued: Time,
     /// The first acknowledged write that overwrote the value.
@@ -194,17 +194,17 @@ impl StaleReadDetector {
         let (key, value, issued) = (read.key, read.value, read.issued);
         let state = self.keys.get(key as usize)?;
         let mut latest = self.acknowledged.get(state.latest as usize)?;
-        if value == Value::Text(latest.newest) {
+        if value == StoredValue::Text(latest.newest) {
             return None;
         }
         while latest.at >= issued {
             latest = self.acknowledged.get(latest.before as usize)?;
         }
         let written = match value {
-            Value::Absent if state.removals_open > 0 => return None,
-            Value::Absent => state.removed,
-            Value::Text(write) => Some(self.written(write)?.ended),
-            Value::Number(_) | Value::List(_) | Value::Stream(_) => return None,
+            StoredValue::Absent if state.removals_open > 0 => return None,
+            StoredValue::Absent => state.removed,
+            StoredValue::Text(write) => Some(self.written(write)?.ended),
+            StoredValue::Number(_) | StoredValue::List(_) | StoredValue::Stream(_) => return None,
         };
         // `written` is `None` for a key that never had a value. Any write overwrites that.
         let overwrites = |write: WriteId| {
@@ -260,15 +260,20 @@ mod tests {
     }
 
     /// The write that is said to have overwritten what a GET of key 5 was told.
-    fn told(freshness: &mut StaleReadDetector, value: Value, from: u64, until: u64) -> Option<u32> {
+    fn told(
+        freshness: &mut StaleReadDetector,
+        value: StoredValue,
+        from: u64,
+        until: u64,
+    ) -> Option<u32> {
         let event = read(5, value, at(from), at(until));
         let stale = freshness.observe(at(until), &event)?;
         assert_eq!((stale.key, stale.issued), (5, at(from)));
         Some(stale.overwritten_by.0)
     }
 
-    fn text(write: u32) -> Value {
-        Value::Text(WriteId(write))
+    fn text(write: u32) -> StoredValue {
+        StoredValue::Text(WriteId(write))
     }
 
     #[test]
@@ -281,7 +286,7 @@ mod tests {
         // Write 1 was the first to overwrite it.
         assert_eq!(told(&mut freshness, text(0), 60, 61), Some(1));
         assert_eq!(told(&mut freshness, text(1), 60, 61), Some(2));
-        assert_eq!(told(&mut freshness, Value::Absent, 60, 61), Some(0));
+        assert_eq!(told(&mut freshness, StoredValue::Absent, 60, 61), Some(0));
     }
 
     #[test]
@@ -320,19 +325,19 @@ mod tests {
     fn a_removal_explains_that_there_is_no_value() {
         let mut freshness = freshness();
         set(&mut freshness, 0, 0, Some(10));
-        assert_eq!(told(&mut freshness, Value::Absent, 11, 12), Some(0));
+        assert_eq!(told(&mut freshness, StoredValue::Absent, 11, 12), Some(0));
         let removal = write(CommandKind::Del, 1, 5, at(20), Some(at(30)));
         let [begin, end] = &removal[..] else {
             panic!("a begin and an end");
         };
         freshness.observe(begin.0, &begin.1);
         // It is under way.
-        assert_eq!(told(&mut freshness, Value::Absent, 21, 22), None);
+        assert_eq!(told(&mut freshness, StoredValue::Absent, 21, 22), None);
         freshness.observe(end.0, &end.1);
-        assert_eq!(told(&mut freshness, Value::Absent, 31, 32), None);
+        assert_eq!(told(&mut freshness, StoredValue::Absent, 31, 32), None);
         assert_eq!(told(&mut freshness, text(0), 31, 32), Some(1));
         set(&mut freshness, 2, 40, Some(50));
-        assert_eq!(told(&mut freshness, Value::Absent, 51, 52), Some(2));
+        assert_eq!(told(&mut freshness, StoredValue::Absent, 51, 52), Some(2));
     }
 
     #[test]
@@ -340,7 +345,7 @@ mod tests {
         let mut freshness = freshness();
         set(&mut freshness, 0, 0, Some(10));
         freshness.reset();
-        assert_eq!(told(&mut freshness, Value::Absent, 60, 61), None);
+        assert_eq!(told(&mut freshness, StoredValue::Absent, 60, 61), None);
     }
 
     #[test]
@@ -364,7 +369,7 @@ mod tests {
             for (at, event) in write(CommandKind::Set, 0, key, at(0), Some(at(10))) {
                 freshness.observe(at, &event);
             }
-            let event = read(key, Value::Absent, at(20), at(21));
+            let event = read(key, StoredValue::Absent, at(20), at(21));
             freshness.observe(at(21), &event).is_some()
         };
         assert!(stale(plan(false, "{}"), 5));

@@ -9,7 +9,7 @@ use rebound_net::HostId;
 use rebound_scenario::scenario::{Plan, parse};
 use rebound_server::valkey::{
     Addr, ClusterEvent, CommandKind, FailoverState, GateVerdict, LinkState, NodeId, ReplId,
-    ReplicationStatus, Role, ServerEvent, Value, WriteId,
+    ReplicationStatus, Role, ServerEvent, StoredValue, WriteId,
 };
 
 /// A plan with the nodes `old` and `new` (a replica), one client and these checks.
@@ -130,7 +130,7 @@ pub(super) fn write(
 }
 
 /// The end of a GET, the client's command 99, served by `old`.
-pub(super) fn read(key: u32, value: Value, issued: Time, ended: Time) -> Event {
+pub(super) fn read(key: u32, value: StoredValue, issued: Time, ended: Time) -> Event {
     let nothing = WriteRange {
         first: WriteId::NONE,
         count: 0,

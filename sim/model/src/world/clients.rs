@@ -1,7 +1,7 @@
 //! Simulated clients in the world: their wake-ups, and the execution of their effects.
 
-use super::{ActiveRun, Event, Scheduler, set_slot, transmit};
-use rebound_client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
+use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot, transmit};
+use rebound_client::{Client, ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectionSide, HostId, TcpEvent};
 use rebound_server::valkey::{Addr, Message, Reply, Request, RequestTag};
@@ -15,7 +15,7 @@ pub(super) struct SimulatedClient {
     pub(super) slots: Vec<Option<ConnId>>,
     /// The slot on which it sent last. Prefetching assumes that it will use it again.
     pub(super) latest: ConnSlot,
-    pub(super) streams: ClientStreams,
+    pub(super) streams: ClientRandomStreams,
     pub(super) start: Addr,
     pub(super) client: Client,
 }
@@ -91,7 +91,7 @@ impl ActiveRun<'_> {
             self.client_sends(id, slot, request, sched);
         }
         if let Some(at) = step.wake_at {
-            sched.schedule(at, Event::ClientWake(id).into());
+            sched.schedule(at, ScheduledEvent::ClientWake(id).into());
         }
     }
 
@@ -127,7 +127,7 @@ impl ActiveRun<'_> {
                         state.net.close(sched, now, conn, ConnectionSide::Initiator);
                     }
                 }
-                &Effect::WakeAt(at) => sched.schedule(at, Event::ClientWake(id).into()),
+                &Effect::WakeAt(at) => sched.schedule(at, ScheduledEvent::ClientWake(id).into()),
                 Effect::Note(note) => {
                     let (recorder, sink) = (&mut state.recorder, &mut self.sink);
                     recorder.record_elements(sink, now, (id, note), &state.payloads.elements);

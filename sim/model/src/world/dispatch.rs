@@ -5,7 +5,7 @@ use super::{ActiveRun, HostProcess, Scheduler, set_slot};
 use rebound_client as client;
 use rebound_engine::Time;
 use rebound_net::{
-    CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivals, NetEvent,
+    CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivalsHint, NetEvent,
     NetworkNotification, TcpEvent,
 };
 use rebound_scenario::scenario::Trigger;
@@ -174,7 +174,7 @@ impl ActiveRun<'_> {
                 }
                 Err(how) => self.closed(end, how, sched),
             }
-            if more == MoreArrivals::No {
+            if more == MoreArrivalsHint::No {
                 break;
             }
         }

@@ -10,7 +10,7 @@ use rebound_server::valkey::NodeId;
 
 /// An event that the world has scheduled.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Event {
+pub(super) enum ScheduledEvent {
     /// An event of the network.
     Net(NetEvent),
     /// A server's timer fires, or its turn ends with input waiting.
@@ -37,14 +37,14 @@ pub(super) enum Event {
     RealWake(HostId),
 }
 
-/// An [`Event`] in two words.
+/// An [`ScheduledEvent`] in two words.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PackedEvent {
     tag: EventTag,
     payload: u64,
 }
 
-/// The variant of an [`Event`], widened to a word.
+/// The variant of an [`ScheduledEvent`], widened to a word.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u64)]
 enum EventTag {
@@ -93,26 +93,28 @@ impl From<NetEvent> for PackedEvent {
     }
 }
 
-impl From<Event> for PackedEvent {
+impl From<ScheduledEvent> for PackedEvent {
     #[inline]
-    fn from(event: Event) -> PackedEvent {
+    fn from(event: ScheduledEvent) -> PackedEvent {
         let (tag, payload) = match event {
-            Event::Net(event) => return event.into(),
-            Event::NodeWake(node) => (EventTag::NodeWake, u64::from(node.0)),
-            Event::ClientWake(client) => (EventTag::ClientWake, u64::from(client.0)),
-            Event::ClientStart(client) => (EventTag::ClientStart, u64::from(client.0)),
-            Event::SentinelWake(sentinel, process) => {
+            ScheduledEvent::Net(event) => return event.into(),
+            ScheduledEvent::NodeWake(node) => (EventTag::NodeWake, u64::from(node.0)),
+            ScheduledEvent::ClientWake(client) => (EventTag::ClientWake, u64::from(client.0)),
+            ScheduledEvent::ClientStart(client) => (EventTag::ClientStart, u64::from(client.0)),
+            ScheduledEvent::SentinelWake(sentinel, process) => {
                 (EventTag::SentinelWake, process_of(sentinel, process))
             }
-            Event::SentinelReady(sentinel, process) => {
+            ScheduledEvent::SentinelReady(sentinel, process) => {
                 (EventTag::SentinelReady, process_of(sentinel, process))
             }
-            Event::SentinelBoot(sentinel) => (EventTag::SentinelBoot, u64::from(sentinel.0)),
-            Event::Timeline(item) => (EventTag::Timeline, u64::from(item)),
-            Event::Fault(fault) => (EventTag::Fault, u64::from(fault)),
-            Event::FaultOver(fault) => (EventTag::FaultOver, u64::from(fault)),
-            Event::RealWake(host) => (EventTag::RealWake, u64::from(host.0)),
-            Event::Boot(node) => (EventTag::Boot, u64::from(node.0)),
+            ScheduledEvent::SentinelBoot(sentinel) => {
+                (EventTag::SentinelBoot, u64::from(sentinel.0))
+            }
+            ScheduledEvent::Timeline(item) => (EventTag::Timeline, u64::from(item)),
+            ScheduledEvent::Fault(fault) => (EventTag::Fault, u64::from(fault)),
+            ScheduledEvent::FaultOver(fault) => (EventTag::FaultOver, u64::from(fault)),
+            ScheduledEvent::RealWake(host) => (EventTag::RealWake, u64::from(host.0)),
+            ScheduledEvent::Boot(node) => (EventTag::Boot, u64::from(node.0)),
         };
         PackedEvent { tag, payload }
     }
@@ -125,7 +127,7 @@ fn process_of(sentinel: SentinelId, process: u16) -> u64 {
 
 impl PackedEvent {
     #[inline]
-    pub(super) fn unpack(self) -> Event {
+    pub(super) fn unpack(self) -> ScheduledEvent {
         let small = self.payload as u16;
         let conn = ConnId {
             index: self.payload as u32,
@@ -133,35 +135,35 @@ impl PackedEvent {
         };
         match self.tag {
             EventTag::ArrivesAtInitiator => {
-                Event::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator))
+                ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator))
             }
             EventTag::ArrivesAtAcceptor => {
-                Event::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor))
+                ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor))
             }
             EventTag::InitiatorsRetriesOver => {
-                Event::Net(NetEvent::RetriesOver(conn, ConnectionSide::Initiator))
+                ScheduledEvent::Net(NetEvent::RetriesOver(conn, ConnectionSide::Initiator))
             }
             EventTag::AcceptorsRetriesOver => {
-                Event::Net(NetEvent::RetriesOver(conn, ConnectionSide::Acceptor))
+                ScheduledEvent::Net(NetEvent::RetriesOver(conn, ConnectionSide::Acceptor))
             }
-            EventTag::SynArrives => Event::Net(NetEvent::SynArrives(conn)),
-            EventTag::SynAnswered => Event::Net(NetEvent::SynAnswered(conn)),
-            EventTag::SynGivenUp => Event::Net(NetEvent::SynGivenUp(conn)),
-            EventTag::NodeWake => Event::NodeWake(NodeId(small)),
-            EventTag::ClientWake => Event::ClientWake(ClientId(self.payload as u32)),
-            EventTag::ClientStart => Event::ClientStart(ClientId(self.payload as u32)),
-            EventTag::Timeline => Event::Timeline(small),
-            EventTag::Fault => Event::Fault(small),
-            EventTag::FaultOver => Event::FaultOver(small),
-            EventTag::RealWake => Event::RealWake(HostId(self.payload as u32)),
-            EventTag::Boot => Event::Boot(NodeId(small)),
+            EventTag::SynArrives => ScheduledEvent::Net(NetEvent::SynArrives(conn)),
+            EventTag::SynAnswered => ScheduledEvent::Net(NetEvent::SynAnswered(conn)),
+            EventTag::SynGivenUp => ScheduledEvent::Net(NetEvent::SynGivenUp(conn)),
+            EventTag::NodeWake => ScheduledEvent::NodeWake(NodeId(small)),
+            EventTag::ClientWake => ScheduledEvent::ClientWake(ClientId(self.payload as u32)),
+            EventTag::ClientStart => ScheduledEvent::ClientStart(ClientId(self.payload as u32)),
+            EventTag::Timeline => ScheduledEvent::Timeline(small),
+            EventTag::Fault => ScheduledEvent::Fault(small),
+            EventTag::FaultOver => ScheduledEvent::FaultOver(small),
+            EventTag::RealWake => ScheduledEvent::RealWake(HostId(self.payload as u32)),
+            EventTag::Boot => ScheduledEvent::Boot(NodeId(small)),
             EventTag::SentinelWake => {
-                Event::SentinelWake(SentinelId((self.payload >> 16) as u8), small)
+                ScheduledEvent::SentinelWake(SentinelId((self.payload >> 16) as u8), small)
             }
             EventTag::SentinelReady => {
-                Event::SentinelReady(SentinelId((self.payload >> 16) as u8), small)
+                ScheduledEvent::SentinelReady(SentinelId((self.payload >> 16) as u8), small)
             }
-            EventTag::SentinelBoot => Event::SentinelBoot(SentinelId(small as u8)),
+            EventTag::SentinelBoot => ScheduledEvent::SentinelBoot(SentinelId(small as u8)),
         }
     }
 }
@@ -177,23 +179,23 @@ mod tests {
             generation: u32::MAX,
         };
         let mut events = vec![
-            Event::Net(NetEvent::SynArrives(conn)),
-            Event::Net(NetEvent::SynAnswered(conn)),
-            Event::Net(NetEvent::SynGivenUp(conn)),
-            Event::NodeWake(NodeId(u16::MAX)),
-            Event::ClientWake(ClientId(u32::MAX)),
-            Event::ClientStart(ClientId(u32::MAX)),
-            Event::Timeline(u16::MAX),
-            Event::Fault(u16::MAX),
-            Event::FaultOver(u16::MAX),
-            Event::Boot(NodeId(u16::MAX)),
-            Event::SentinelWake(SentinelId(u8::MAX), u16::MAX),
-            Event::SentinelReady(SentinelId(0), 1),
-            Event::SentinelBoot(SentinelId(u8::MAX)),
+            ScheduledEvent::Net(NetEvent::SynArrives(conn)),
+            ScheduledEvent::Net(NetEvent::SynAnswered(conn)),
+            ScheduledEvent::Net(NetEvent::SynGivenUp(conn)),
+            ScheduledEvent::NodeWake(NodeId(u16::MAX)),
+            ScheduledEvent::ClientWake(ClientId(u32::MAX)),
+            ScheduledEvent::ClientStart(ClientId(u32::MAX)),
+            ScheduledEvent::Timeline(u16::MAX),
+            ScheduledEvent::Fault(u16::MAX),
+            ScheduledEvent::FaultOver(u16::MAX),
+            ScheduledEvent::Boot(NodeId(u16::MAX)),
+            ScheduledEvent::SentinelWake(SentinelId(u8::MAX), u16::MAX),
+            ScheduledEvent::SentinelReady(SentinelId(0), 1),
+            ScheduledEvent::SentinelBoot(SentinelId(u8::MAX)),
         ];
         for side in [ConnectionSide::Initiator, ConnectionSide::Acceptor] {
-            events.push(Event::Net(NetEvent::Arrives(conn, side)));
-            events.push(Event::Net(NetEvent::RetriesOver(conn, side)));
+            events.push(ScheduledEvent::Net(NetEvent::Arrives(conn, side)));
+            events.push(ScheduledEvent::Net(NetEvent::RetriesOver(conn, side)));
         }
         for event in events {
             assert_eq!(PackedEvent::from(event).unpack(), event);

@@ -1,11 +1,11 @@
 //! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
-use super::{ActiveRun, Event, Scheduler};
+use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, RandomChooser, StreamId, StreamName, Time};
 use rebound_net::{ConnectionSide, Direction, HostId};
-use rebound_scenario::scenario::{Action, PathFault, Paths, Plan, fault_names};
+use rebound_scenario::scenario::{PathFault, Paths, Plan, TimelineAction, fault_names};
 use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::{BusDirection, NodeId};
 
@@ -114,7 +114,7 @@ impl ActiveRun<'_> {
         );
         for (index, drawn) in state.drawn.iter().enumerate() {
             if drawn.happens {
-                sched.schedule(drawn.begins, Event::Fault(index as u16).into());
+                sched.schedule(drawn.begins, ScheduledEvent::Fault(index as u16).into());
             }
         }
     }
@@ -158,7 +158,7 @@ impl ActiveRun<'_> {
     /// Begins a fault, unless the run has healed. `lasts` overrides the action's own duration.
     pub(super) fn begin_fault(
         &mut self,
-        action: &Action,
+        action: &TimelineAction,
         lasts: Option<Duration>,
         sched: &mut Scheduler,
     ) {
@@ -166,14 +166,14 @@ impl ActiveRun<'_> {
             return;
         }
         match *action {
-            Action::Operator(node, ref commands) => {
+            TimelineAction::Operator(node, ref commands) => {
                 for command in commands {
                     self.operator(node, *command, sched);
                 }
             }
-            Action::Point(name, ref nodes) => self.point(name, nodes, sched),
-            Action::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, sched),
-            Action::Paths(ref paths, fault, own) => {
+            TimelineAction::Point(name, ref nodes) => self.point(name, nodes, sched),
+            TimelineAction::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, sched),
+            TimelineAction::Paths(ref paths, fault, own) => {
                 let pairs = self.state.plan.pairs(paths);
                 self.trace_paths(kind_of(fault), kind_of(fault), &pairs, sched);
                 self.schedule_undo(
@@ -185,7 +185,7 @@ impl ActiveRun<'_> {
                     self.impair_path(from, to, fault, sched);
                 }
             }
-            Action::Reset(ref paths) => {
+            TimelineAction::Reset(ref paths) => {
                 let paths = self.state.plan.pairs(paths);
                 self.trace_paths(FaultKind::Reset, FaultKind::Reset, &paths, sched);
                 for (from, to) in paths {
@@ -193,9 +193,9 @@ impl ActiveRun<'_> {
                 }
             }
             // These faults hit a running process, and do not carry over to the next one.
-            Action::Pause(id, _) | Action::Slow(id, ..)
+            TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..)
                 if !self.node(id).has_process(sched.now()) => {}
-            Action::Pause(id, own) => {
+            TimelineAction::Pause(id, own) => {
                 self.trace_node(FaultKind::Pause, FaultKind::Pause, id, sched);
                 let now = sched.now();
                 let node = &mut self.state.nodes[usize::from(id.0)];
@@ -204,27 +204,27 @@ impl ActiveRun<'_> {
                 let undo = FaultUndo::Continue(id, node.process);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
-            Action::Refuse(id, own) => {
+            TimelineAction::Refuse(id, own) => {
                 self.trace_node(FaultKind::Refuse, FaultKind::Refuse, id, sched);
                 self.state.nodes[usize::from(id.0)].refusing += 1;
                 self.state.net.listen(HostId(u32::from(id.0)), false);
                 self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), sched);
             }
-            Action::Slow(id, factor, own) => {
+            TimelineAction::Slow(id, factor, own) => {
                 self.trace_node(FaultKind::Slow, FaultKind::Slow, id, sched);
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.slowed.push(factor);
                 let undo = FaultUndo::RestoreSpeed(id, node.process, factor);
                 self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
-            Action::Crash(node, restart) => {
+            TimelineAction::Crash(node, restart) => {
                 self.trace_node(FaultKind::Crash, FaultKind::Crash, node, sched);
                 self.kill(node, sched);
                 if let Some(after) = restart {
                     self.start_later(node, lasts.unwrap_or(after), sched);
                 }
             }
-            Action::HostDown(id, own) => {
+            TimelineAction::HostDown(id, own) => {
                 self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, sched);
                 self.state.nodes[usize::from(id.0)].down += 1;
                 for host in self.hosts_of(id) {
@@ -234,8 +234,8 @@ impl ActiveRun<'_> {
                 self.forget_process(id);
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
             }
-            Action::Restart(node) => self.restart(node, sched),
-            Action::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
+            TimelineAction::Restart(node) => self.restart(node, sched),
+            TimelineAction::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
         }
     }
 
@@ -310,7 +310,7 @@ impl ActiveRun<'_> {
         self.state
             .active
             .push(ActivePathFault { undo, over: false });
-        sched.schedule(sched.now() + lasts, Event::FaultOver(index).into());
+        sched.schedule(sched.now() + lasts, ScheduledEvent::FaultOver(index).into());
     }
 
     /// Kills a process. Its kernel survives and resets its connections.
@@ -376,7 +376,7 @@ impl ActiveRun<'_> {
         let node = self.node(id);
         let begins = sched.now() + after;
         node.begun = node.begun.min(begins);
-        sched.schedule(begins + node.config.boot, Event::Boot(id).into());
+        sched.schedule(begins + node.config.boot, ScheduledEvent::Boot(id).into());
     }
 
     /// Ends an active fault, unless healing has ended it already.

@@ -35,7 +35,7 @@ pub use setup::client_specs;
 use std::sync::Arc;
 
 use self::clients::SimulatedClient;
-use self::event::{Event, PackedEvent};
+use self::event::{PackedEvent, ScheduledEvent};
 use self::external_clients::ExternalClientConnections;
 use self::faults::ActivePathFault;
 use self::nodes::NodeProcess;
@@ -195,27 +195,29 @@ impl rebound_engine::World for ActiveRun<'_> {
     #[inline]
     fn handle(&mut self, event: PackedEvent, sched: &mut Scheduler) {
         match event.unpack() {
-            Event::Net(event) if self.is_real() => self.real_net_event(event, sched),
-            Event::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor)) => {
+            ScheduledEvent::Net(event) if self.is_real() => self.real_net_event(event, sched),
+            ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Acceptor)) => {
                 self.arrives::<true>(conn, sched)
             }
-            Event::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator)) => {
+            ScheduledEvent::Net(NetEvent::Arrives(conn, ConnectionSide::Initiator)) => {
                 self.arrives::<false>(conn, sched)
             }
-            Event::Net(event) => self.net_event(event, sched),
-            Event::NodeWake(node) => self.node_wake(node, sched),
-            Event::ClientWake(client) => self.client_wake(client, sched),
-            Event::ClientStart(client) => self.start_client(client, sched),
-            Event::SentinelWake(sentinel, process) => self.sentinel_wake(sentinel, process, sched),
-            Event::SentinelReady(sentinel, process) => {
+            ScheduledEvent::Net(event) => self.net_event(event, sched),
+            ScheduledEvent::NodeWake(node) => self.node_wake(node, sched),
+            ScheduledEvent::ClientWake(client) => self.client_wake(client, sched),
+            ScheduledEvent::ClientStart(client) => self.start_client(client, sched),
+            ScheduledEvent::SentinelWake(sentinel, process) => {
+                self.sentinel_wake(sentinel, process, sched)
+            }
+            ScheduledEvent::SentinelReady(sentinel, process) => {
                 self.sentinel_ready(sentinel, process, sched)
             }
-            Event::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, sched),
-            Event::Timeline(item) => self.timeline_item(item, sched),
-            Event::Fault(fault) => self.begin_random_fault(fault, sched),
-            Event::FaultOver(index) => self.end_fault(index, sched),
-            Event::RealWake(host) => self.real_wake(host, sched),
-            Event::Boot(node) => self.boot(node, true, sched),
+            ScheduledEvent::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, sched),
+            ScheduledEvent::Timeline(item) => self.timeline_item(item, sched),
+            ScheduledEvent::Fault(fault) => self.begin_random_fault(fault, sched),
+            ScheduledEvent::FaultOver(index) => self.end_fault(index, sched),
+            ScheduledEvent::RealWake(host) => self.real_wake(host, sched),
+            ScheduledEvent::Boot(node) => self.boot(node, true, sched),
         }
     }
 

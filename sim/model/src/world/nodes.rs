@@ -13,7 +13,7 @@
 use super::bus::{BusLinks, NodeRandom};
 use super::external_clients::ExternalClientConnections;
 use super::prefetch::EFFECTS_AHEAD;
-use super::{ActiveRun, Event, Scheduler, WorldState, transmit};
+use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, StreamId, Time};
@@ -292,7 +292,7 @@ impl ActiveRun<'_> {
         let node = self.node(id);
         if at < node.armed {
             node.armed = at;
-            sched.schedule(at, Event::NodeWake(id).into());
+            sched.schedule(at, ScheduledEvent::NodeWake(id).into());
         }
     }
 

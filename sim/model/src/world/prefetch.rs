@@ -4,7 +4,7 @@ use std::mem::offset_of;
 
 use super::WorldState;
 use super::clients::SimulatedClient;
-use super::event::Event;
+use super::event::ScheduledEvent;
 use super::nodes::NodeProcess;
 use rebound_client::{Client, ClientId, PrefetchDepth};
 use rebound_engine::RandomChooser;
@@ -20,10 +20,10 @@ pub(super) const EFFECTS_AHEAD: usize = 8;
 
 impl WorldState {
     #[inline]
-    pub(super) fn prefetch(&self, event: Event, stage: Stage, chooser: &RandomChooser) {
-        if let Event::ClientWake(client) = event {
+    pub(super) fn prefetch(&self, event: ScheduledEvent, stage: Stage, chooser: &RandomChooser) {
+        if let ScheduledEvent::ClientWake(client) = event {
             self.prefetch_command(&self.clients[client.0 as usize], stage, chooser);
-        } else if let Event::Net(NetEvent::Arrives(conn, side)) = event {
+        } else if let ScheduledEvent::Net(NetEvent::Arrives(conn, side)) = event {
             self.prefetch_arrival(conn, side, stage, chooser);
         }
     }

@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::{
-    ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivals, NetEvent, NetworkNotification,
-    TcpEvent,
+    ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivalsHint, NetEvent,
+    NetworkNotification, TcpEvent,
 };
 
-use super::{ActiveRun, Event, HostProcess, Scheduler};
+use super::{ActiveRun, HostProcess, ScheduledEvent, Scheduler};
 use crate::check::RawFinding;
 use crate::real::{
     ConnectDestination, Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError,
@@ -206,7 +206,7 @@ impl ActiveRun<'_> {
         let timers = self.timers(process);
         if at < timers.armed {
             timers.armed = at;
-            sched.schedule(at, Event::RealWake(host).into());
+            sched.schedule(at, ScheduledEvent::RealWake(host).into());
         }
     }
 
@@ -309,7 +309,7 @@ impl ActiveRun<'_> {
             };
             self.emit_tcp(note, sched);
             self.queue_input(process, input, sched);
-            if more == MoreArrivals::No {
+            if more == MoreArrivalsHint::No {
                 break;
             }
         }

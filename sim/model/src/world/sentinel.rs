@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
 use super::faults::FaultUndo;
-use super::{ActiveRun, Event, Scheduler, set_slot};
+use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot};
 
 use crate::real;
 use crate::trace::Event as TraceEvent;
@@ -220,7 +220,7 @@ impl ActiveRun<'_> {
         }
         port.busy_until = end;
         if end > now {
-            sched.schedule(end, Event::SentinelReady(id, process).into());
+            sched.schedule(end, ScheduledEvent::SentinelReady(id, process).into());
         }
         // An event can fire a trigger that runs another Sentinel or kills this one. Take the vector
         // so that a nested turn starts with an empty one.
@@ -249,7 +249,7 @@ impl ActiveRun<'_> {
                 }
                 Effect::WakeAt(at) => {
                     let at = at + end.since(now);
-                    sched.schedule(at, Event::SentinelWake(id, process).into());
+                    sched.schedule(at, ScheduledEvent::SentinelWake(id, process).into());
                 }
                 Effect::Write(_) => {}
                 Effect::Note { what, about, epoch } => {
@@ -373,7 +373,7 @@ impl ActiveRun<'_> {
                 self.kill_sentinel(id, sched);
                 if let Some(after) = restart {
                     let at = sched.now() + lasts.unwrap_or(after);
-                    sched.schedule(at, Event::SentinelBoot(id).into());
+                    sched.schedule(at, ScheduledEvent::SentinelBoot(id).into());
                 }
             }
             SentinelAction::HostDown(own) => {

@@ -9,9 +9,9 @@ use super::names::DnsTargets;
 use super::nodes::NodeProcess;
 use super::real::RealServers;
 use super::sentinel::SimulatedSentinel;
-use super::{ActiveRun, Event, Scheduler, TraceRecorder, WorldState};
+use super::{ActiveRun, ScheduledEvent, Scheduler, TraceRecorder, WorldState};
 use crate::check::Checks;
-use rebound_client::{Backoff, Client, ClientId, ClientSpec, ClientStreams, Input};
+use rebound_client::{Backoff, Client, ClientId, ClientRandomStreams, ClientSpec, Input};
 use rebound_engine::{RandomChooser, StreamName, Time};
 use rebound_net::{HostId, Network};
 use rebound_scenario::results::can_judge;
@@ -70,7 +70,7 @@ fn client_port(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> Si
         group: plan.group_of(client.0).0,
         start: plan.start_of(client),
         slots: Vec::new(),
-        streams: ClientStreams::new(&plan.client_name(client), chooser),
+        streams: ClientRandomStreams::new(&plan.client_name(client), chooser),
     }
 }
 
@@ -298,7 +298,7 @@ impl ActiveRun<'_> {
             let port = &self.state.clients[client as usize];
             let between = self.state.plan.groups[port.group].arrive;
             let at = port.streams.arrival(between, &mut sched.chooser);
-            sched.schedule(at, Event::ClientStart(ClientId(client)).into());
+            sched.schedule(at, ScheduledEvent::ClientStart(ClientId(client)).into());
         }
         for sentinel in self.state.plan.sentinels() {
             self.start_sentinel(sentinel, sched);
@@ -311,7 +311,7 @@ impl ActiveRun<'_> {
     #[inline(never)]
     pub(super) fn start_client(&mut self, client: ClientId, sched: &mut Scheduler) {
         match self.state.recorder.warm_up.postpone(sched.now()) {
-            Some(later) => sched.schedule(later, Event::ClientStart(client).into()),
+            Some(later) => sched.schedule(later, ScheduledEvent::ClientStart(client).into()),
             None => self.client_input(client, Input::Start, sched),
         }
     }

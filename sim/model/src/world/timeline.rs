@@ -1,10 +1,10 @@
 //! The scenario's timeline: steps that run at a fixed time or on a trigger.
 
 use super::steps::TimelineStepProblem;
-use super::{ActiveRun, Event, Scheduler};
+use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
-use rebound_scenario::scenario::{Action, SentinelAction, StepTiming, Trigger};
+use rebound_scenario::scenario::{SentinelAction, StepTiming, TimelineAction, Trigger};
 use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_server::valkey::NodeId;
 
@@ -24,7 +24,7 @@ impl ActiveRun<'_> {
             let index = index as u16;
             match item.occasion {
                 StepTiming::At(at) => {
-                    sched.schedule(at + item.after, Event::Timeline(index).into())
+                    sched.schedule(at + item.after, ScheduledEvent::Timeline(index).into())
                 }
                 StepTiming::When {
                     trigger,
@@ -55,7 +55,7 @@ impl ActiveRun<'_> {
             if after.0 == 0 {
                 self.timeline_item(item, sched);
             } else {
-                sched.schedule(now + after, Event::Timeline(item).into());
+                sched.schedule(now + after, ScheduledEvent::Timeline(item).into());
             }
         }
     }
@@ -80,15 +80,15 @@ impl ActiveRun<'_> {
         let action = &plan.timeline[usize::from(item)].action;
         self.track_step(usize::from(item), action, sched.now());
         // Operator actions, unlike faults, still run after the faults have healed.
-        if let Action::Operator(node, commands) = action {
+        if let TimelineAction::Operator(node, commands) = action {
             for command in commands {
                 self.operator(*node, *command, sched);
             }
-        } else if let Action::Point(name, nodes) = action {
+        } else if let TimelineAction::Point(name, nodes) = action {
             self.point(*name, nodes, sched);
-        } else if let Action::Restart(node) = action {
+        } else if let TimelineAction::Restart(node) = action {
             self.restart(*node, sched);
-        } else if let Action::Sentinel(id, done) = action
+        } else if let TimelineAction::Sentinel(id, done) = action
             && let SentinelAction::Commands(_) | SentinelAction::Restart = done
         {
             self.on_sentinel(*id, done, None, sched);
@@ -98,8 +98,8 @@ impl ActiveRun<'_> {
     }
 
     /// Tells the step tracker that a step is due.
-    fn track_step(&mut self, step: usize, action: &Action, now: Time) {
-        let sentinel = if let Action::Sentinel(which, _) = action {
+    fn track_step(&mut self, step: usize, action: &TimelineAction, now: Time) {
+        let sentinel = if let TimelineAction::Sentinel(which, _) = action {
             self.resolve_sentinel(*which)
         } else {
             None
@@ -118,7 +118,7 @@ impl ActiveRun<'_> {
     /// Returns the reason why `action` would change nothing now, if there is one.
     fn obstacle(
         &self,
-        action: &Action,
+        action: &TimelineAction,
         sentinel: Option<SentinelId>,
         now: Time,
     ) -> Option<TimelineStepProblem> {
@@ -135,19 +135,22 @@ impl ActiveRun<'_> {
         };
         let too_late = state.healed.then_some(TimelineStepProblem::AfterHealing);
         match *action {
-            Action::Point(..) | Action::JumpClock(..) => None,
-            Action::Operator(id, _) => not_serving(id),
-            Action::Restart(id) if node(id).down > 0 => Some(TimelineStepProblem::HostIsDown(id)),
-            Action::Restart(id) => (node(id).has_process(now))
+            TimelineAction::Point(..) | TimelineAction::JumpClock(..) => None,
+            TimelineAction::Operator(id, _) => not_serving(id),
+            TimelineAction::Restart(id) if node(id).down > 0 => {
+                Some(TimelineStepProblem::HostIsDown(id))
+            }
+            TimelineAction::Restart(id) => (node(id).has_process(now))
                 .then_some(TimelineStepProblem::AlreadyRunning(InstanceId::Node(id))),
-            Action::Crash(id, _) => too_late.or_else(|| not_serving(id)),
-            Action::Pause(id, _) | Action::Slow(id, ..) => {
+            TimelineAction::Crash(id, _) => too_late.or_else(|| not_serving(id)),
+            TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..) => {
                 too_late.or_else(|| not_serving(id).filter(|_| !node(id).has_process(now)))
             }
-            Action::Paths(..) | Action::Reset(_) | Action::Refuse(..) | Action::HostDown(..) => {
-                too_late
-            }
-            Action::Sentinel(_, ref action) => {
+            TimelineAction::Paths(..)
+            | TimelineAction::Reset(_)
+            | TimelineAction::Refuse(..)
+            | TimelineAction::HostDown(..) => too_late,
+            TimelineAction::Sentinel(_, ref action) => {
                 let Some(sentinel) = sentinel else {
                     return Some(TimelineStepProblem::NoLeader);
                 };

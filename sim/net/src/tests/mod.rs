@@ -82,7 +82,7 @@ impl World for Wire {
                             Err(closing) => Closed(side, closing),
                         };
                         self.log.push((now, conn, seen));
-                        if more == MoreArrivals::No {
+                        if more == MoreArrivalsHint::No {
                             break;
                         }
                     }

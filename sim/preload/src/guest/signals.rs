@@ -16,7 +16,7 @@ const SIG_IGN: u64 = 1;
 /// The kernel's `struct sigaction`.
 #[derive(Copy, Clone, Default)]
 #[repr(C)]
-struct Action {
+struct KernelSigaction {
     handler: u64,
     flags: u64,
     restorer: u64,
@@ -25,13 +25,13 @@ struct Action {
 
 /// The kernel's `struct ucontext`.
 #[repr(C)]
-struct Context {
+struct KernelUcontext {
     header: [u64; 5],
     registers: [u64; 32],
     mask: u64,
 }
 
-// Indexes into `Context::registers`.
+// Indexes into `KernelUcontext::registers`.
 const RAX: usize = 13;
 /// `rdi`, `rsi`, `rdx`, `r10`, `r8`, `r9`.
 const ARGUMENT_REGISTERS: [usize; 6] = [8, 9, 12, 2, 0, 1];
@@ -51,8 +51,8 @@ unsafe extern "C" {
 }
 
 /// Sets the action for `signal` if one is given, and returns the previous one.
-fn swap_action(signal: u64, new: Option<&Action>) -> Action {
-    let mut old = Action::default();
+fn swap_action(signal: u64, new: Option<&KernelSigaction>) -> KernelSigaction {
+    let mut old = KernelSigaction::default();
     let new = new.map_or(0, |action| core::ptr::from_ref(action) as u64);
     // SAFETY: Both pointers are valid, and the handlers that this module passes are sound.
     unsafe { syscall(sys::RT_SIGACTION, [signal, new, &raw mut old as u64, 8]) };
@@ -65,7 +65,7 @@ pub(super) fn install() {
     const SA_RESTORER: u64 = 0x0400_0000;
     // A handler of the server may run inside ours and trap again.
     const SA_NODEFER: u64 = 0x4000_0000;
-    let trap = Action {
+    let trap = KernelSigaction {
         handler: on_trap as *const () as u64,
         flags: SA_SIGINFO | SA_RESTORER | SA_NODEFER,
         restorer: __restore_rt as *const () as u64,
@@ -73,14 +73,14 @@ pub(super) fn install() {
     };
     swap_action(sys::SIGSYS, Some(&trap));
     // `wait4` is simulated, so the real kernel must reap the children.
-    let ignore = Action {
+    let ignore = KernelSigaction {
         handler: SIG_IGN,
-        ..Action::default()
+        ..KernelSigaction::default()
     };
     swap_action(sys::SIGCHLD, Some(&ignore));
 }
 
-unsafe extern "C" fn on_trap(_signal: i32, _info: u64, context: &mut Context) {
+unsafe extern "C" fn on_trap(_signal: i32, _info: u64, context: &mut KernelUcontext) {
     let Some(shared) = start::shared() else {
         return;
     };
@@ -130,7 +130,7 @@ unsafe fn sigprocmask(mask: &mut u64, [how, set, old, ..]: Arguments) -> i64 {
 /// The arguments must be valid for the call.
 pub(super) unsafe fn sigaction([signal, new, old, size, ..]: Arguments) -> i64 {
     // SAFETY: The pointer is null or refers to an action.
-    let mut action = unsafe { (new as *const Action).as_ref() }.copied();
+    let mut action = unsafe { (new as *const KernelSigaction).as_ref() }.copied();
     action.take_if(|_| signal == sys::SIGSYS);
     let new = action.as_mut().map_or(0, |action| {
         action.mask &= !SIGSYS_BIT;

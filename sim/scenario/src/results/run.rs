@@ -319,7 +319,8 @@ impl<'de> Deserialize<'de> for RedirectChainHop {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields, expecting = "struct ChainHop")]
-        struct Flat {
+        #[serde(rename = "Flat")]
+        struct FlatChainHop {
             at_ns: u64,
             node: String,
             to: String,
@@ -327,7 +328,7 @@ impl<'de> Deserialize<'de> for RedirectChainHop {
             bounce: bool,
             belief: String,
         }
-        let flat = Flat::deserialize(deserializer)?;
+        let flat = FlatChainHop::deserialize(deserializer)?;
         Ok(RedirectChainHop {
             at_ns: flat.at_ns,
             what: Arc::new(RedirectEndpoints {

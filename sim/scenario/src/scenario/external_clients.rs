@@ -7,7 +7,7 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use crate::scenario::{Action, ClientGroup, HostSelector, Plan};
+use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommand, Policy, Workload};
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelInfo;
@@ -164,7 +164,7 @@ impl Plan {
         plan.network.paths.retain_mut(|path| stays(&mut path.from));
         let timeline = plan.timeline.iter_mut().map(|item| &mut item.action);
         for action in timeline.chain(plan.faults.specs.iter_mut().map(|spec| &mut spec.action)) {
-            if let Action::Paths(paths, ..) | Action::Reset(paths) = action {
+            if let TimelineAction::Paths(paths, ..) | TimelineAction::Reset(paths) = action {
                 paths.ends.retain_mut(|(from, to)| stays(from) && stays(to));
             }
         }

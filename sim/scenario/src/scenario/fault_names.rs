@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::SENTINEL;
-use super::plan::{Action, HostSelector, PathFault, Paths, Plan, SentinelAction, SentinelTarget};
+use super::plan::{
+    HostSelector, PathFault, Paths, Plan, SentinelAction, SentinelTarget, TimelineAction,
+};
 use rebound_server::valkey::Addr;
 
 /// Returns the names of a plan's faults in order, such as `crash/old` and `clog/old>new`. A
@@ -23,24 +25,24 @@ pub fn fault_names(plan: &Plan) -> Vec<String> {
     names.collect()
 }
 
-fn action_name(plan: &Plan, action: &Action) -> String {
+fn action_name(plan: &Plan, action: &TimelineAction) -> String {
     let (kind, target) = match action {
-        Action::Operator(node, _) => ("command", plan.node_name(*node).to_owned()),
-        Action::Point(name, _) => {
+        TimelineAction::Operator(node, _) => ("command", plan.node_name(*node).to_owned()),
+        TimelineAction::Point(name, _) => {
             let index = plan.nodes.len() + name;
             let entry = plan.addresses.entry(Addr(index as u16));
             ("point", entry.host.clone())
         }
-        Action::Sentinel(sentinel, action) => return sentinel_name(*sentinel, action),
-        Action::Paths(paths, fault, _) => (path_fault(*fault), paths_name(plan, paths)),
-        Action::Reset(paths) => ("reset", paths_name(plan, paths)),
-        Action::Pause(node, _) => ("pause", plan.node_name(*node).to_owned()),
-        Action::Refuse(node, _) => ("refuse", plan.node_name(*node).to_owned()),
-        Action::Slow(node, ..) => ("slow", plan.node_name(*node).to_owned()),
-        Action::Crash(node, _) => ("crash", plan.node_name(*node).to_owned()),
-        Action::HostDown(node, _) => ("host-down", plan.node_name(*node).to_owned()),
-        Action::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
-        Action::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
+        TimelineAction::Sentinel(sentinel, action) => return sentinel_name(*sentinel, action),
+        TimelineAction::Paths(paths, fault, _) => (path_fault(*fault), paths_name(plan, paths)),
+        TimelineAction::Reset(paths) => ("reset", paths_name(plan, paths)),
+        TimelineAction::Pause(node, _) => ("pause", plan.node_name(*node).to_owned()),
+        TimelineAction::Refuse(node, _) => ("refuse", plan.node_name(*node).to_owned()),
+        TimelineAction::Slow(node, ..) => ("slow", plan.node_name(*node).to_owned()),
+        TimelineAction::Crash(node, _) => ("crash", plan.node_name(*node).to_owned()),
+        TimelineAction::HostDown(node, _) => ("host-down", plan.node_name(*node).to_owned()),
+        TimelineAction::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
+        TimelineAction::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
     };
     format!("{kind}/{target}")
 }

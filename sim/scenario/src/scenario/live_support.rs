@@ -1,6 +1,6 @@
 //! The limits of live runs: the parts of a scenario that cannot run on real servers in real time.
 
-use super::plan::{Action, HostSelector, NodePlan, PathFault, Paths, Plan, SentinelAction};
+use super::plan::{HostSelector, NodePlan, PathFault, Paths, Plan, SentinelAction, TimelineAction};
 use super::request::request;
 use super::resolve::is_default_latency;
 use rebound_engine::{Distribution, Duration, Probability, ReplayFallback};
@@ -185,29 +185,36 @@ fn node_obstacles(node: &NodePlan) -> Vec<String> {
 }
 
 /// Returns the reason why a live run cannot perform `action`, if there is one.
-fn action_obstacle(plan: &Plan, action: &Action) -> Option<String> {
+fn action_obstacle(plan: &Plan, action: &TimelineAction) -> Option<String> {
     match action {
-        Action::Operator(_, commands) => commands.iter().find_map(|command| {
+        TimelineAction::Operator(_, commands) => commands.iter().find_map(|command| {
             let encoded = request(*command, plan.cluster.as_ref(), |_| (String::new(), 0));
             let why = encoded.err()?.reason();
             Some(format!("{}: {why}", command.kind().name()))
         }),
-        Action::Point(..) => Some("live runs do not support names".to_owned()),
-        Action::Sentinel(_, SentinelAction::HostDown(_)) => {
+        TimelineAction::Point(..) => Some("live runs do not support names".to_owned()),
+        TimelineAction::Sentinel(_, SentinelAction::HostDown(_)) => {
             Some("Sentinels run on this machine, which cannot be taken down".to_owned())
         }
-        Action::Sentinel(..) => None,
-        Action::Paths(_, PathFault::Loss(_), _) => {
+        TimelineAction::Sentinel(..) => None,
+        TimelineAction::Paths(_, PathFault::Loss(_), _) => {
             Some("a TCP proxy cannot drop segments".to_owned())
         }
-        Action::Paths(paths, PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Spike(_), _)
-        | Action::Reset(paths) => paths_obstacle(plan, paths),
-        Action::Slow(..) => Some("a real server cannot be made slower".to_owned()),
-        Action::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
-        Action::HostDown(..) => {
+        TimelineAction::Paths(
+            paths,
+            PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Spike(_),
+            _,
+        )
+        | TimelineAction::Reset(paths) => paths_obstacle(plan, paths),
+        TimelineAction::Slow(..) => Some("a real server cannot be made slower".to_owned()),
+        TimelineAction::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
+        TimelineAction::HostDown(..) => {
             Some("servers run on this machine, which cannot be taken down".to_owned())
         }
-        Action::Pause(..) | Action::Refuse(..) | Action::Crash(..) | Action::Restart(_) => None,
+        TimelineAction::Pause(..)
+        | TimelineAction::Refuse(..)
+        | TimelineAction::Crash(..)
+        | TimelineAction::Restart(_) => None,
     }
 }
 

@@ -31,9 +31,9 @@ pub use load::{load, parse, schema};
 pub use locate::position_of;
 pub use names::{DisplayNames, HostRole};
 pub use plan::{
-    Action, ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults,
-    HostSelector, NetworkPlan, NodePlan, PathFault, PathPlan, Paths, Plan, SENTINEL,
-    SentinelAction, SentinelPlan, SentinelTarget, StepTiming, TimelineItem, Trigger,
+    ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults, HostSelector,
+    NetworkPlan, NodePlan, PathFault, PathPlan, Paths, Plan, SENTINEL, SentinelAction,
+    SentinelPlan, SentinelTarget, StepTiming, TimelineAction, TimelineItem, Trigger,
     TriggerMessage,
 };
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};

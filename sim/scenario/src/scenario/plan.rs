@@ -206,7 +206,7 @@ pub struct TimelineItem {
     /// The delay between the time or trigger and the action.
     pub after: Duration,
     /// The action.
-    pub action: Action,
+    pub action: TimelineAction,
     /// `true` if the run can be clean even if the step does not take effect.
     pub may_fail: bool,
 }
@@ -281,7 +281,7 @@ pub enum PathFault {
 
 /// The action of a timeline step or a random fault.
 #[derive(Clone, Debug)]
-pub enum Action {
+pub enum TimelineAction {
     /// The operator runs commands on a node's own machine, one after the other.
     Operator(NodeId, Vec<Command>),
     /// The name at this index of [`Plan::names`] resolves to other nodes.
@@ -309,22 +309,22 @@ pub enum Action {
     JumpClock(InstanceId, i64),
 }
 
-impl Action {
-    /// Returns the commands of an [`Action::Operator`], and none for other actions.
+impl TimelineAction {
+    /// Returns the commands of an [`TimelineAction::Operator`], and none for other actions.
     pub fn commands(&self) -> &[Command] {
         match self {
-            Action::Operator(_, commands) => commands,
-            Action::Point(..)
-            | Action::Sentinel(..)
-            | Action::Paths(..)
-            | Action::Reset(_)
-            | Action::Pause(..)
-            | Action::Refuse(..)
-            | Action::Slow(..)
-            | Action::Crash(..)
-            | Action::HostDown(..)
-            | Action::JumpClock(..)
-            | Action::Restart(_) => &[],
+            TimelineAction::Operator(_, commands) => commands,
+            TimelineAction::Point(..)
+            | TimelineAction::Sentinel(..)
+            | TimelineAction::Paths(..)
+            | TimelineAction::Reset(_)
+            | TimelineAction::Pause(..)
+            | TimelineAction::Refuse(..)
+            | TimelineAction::Slow(..)
+            | TimelineAction::Crash(..)
+            | TimelineAction::HostDown(..)
+            | TimelineAction::JumpClock(..)
+            | TimelineAction::Restart(_) => &[],
         }
     }
 }
@@ -373,7 +373,7 @@ pub struct FaultSpec {
     /// duration.
     pub lasts: (Duration, Duration),
     /// The action.
-    pub action: Action,
+    pub action: TimelineAction,
 }
 
 /// The expected result of a sweep.
@@ -436,7 +436,7 @@ impl Plan {
     pub fn operators_commands(&self) -> impl Iterator<Item = &Command> {
         let timeline = self.timeline.iter().map(|item| &item.action);
         let faults = self.faults.specs.iter().map(|fault| &fault.action);
-        timeline.chain(faults).flat_map(Action::commands)
+        timeline.chain(faults).flat_map(TimelineAction::commands)
     }
 
     /// Returns `true` if the operator moves slots to another shard.

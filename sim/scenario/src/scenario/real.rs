@@ -1,6 +1,6 @@
 //! Server settings and step triggers that apply only to real server binaries (`--server`).
 
-use super::{Action, Plan, StepTiming, TimelineItem, Trigger};
+use super::{Plan, StepTiming, TimelineAction, TimelineItem, Trigger};
 use rebound_server::sentinel::InstanceId;
 
 /// A line of a configuration file: a name and its value as the server will parse it.
@@ -56,7 +56,7 @@ impl Plan {
     /// Returns the JSON path of the first step that the model cannot perform, such as
     /// `timeline[2]`.
     pub fn needs_real_servers(&self) -> Option<String> {
-        let jumps = |action: &Action| matches!(action, Action::JumpClock(..));
+        let jumps = |action: &TimelineAction| matches!(action, TimelineAction::JumpClock(..));
         let step = self
             .timeline
             .iter()

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rebound_sim::client::{ReadResult, WriteRange};
-use rebound_sim::valkey::{CommandKind, ExternalRequestId, Value, WriteId};
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, StoredValue, WriteId};
 
 use super::resends::LogicalCommand;
 use crate::transcript::{RequestReplyExchange, SessionTranscript};
@@ -92,7 +92,10 @@ impl KeyOperations {
                     .store
                     .counter_value(write)
                     .filter(|_| it.exchange.kind == CommandKind::Incr);
-                (write, counted.map_or(Value::Text(number), Value::Number))
+                (
+                    write,
+                    counted.map_or(StoredValue::Text(number), StoredValue::Number),
+                )
             }));
         }
         let mut keys = BTreeMap::new();
@@ -102,7 +105,8 @@ impl KeyOperations {
                 history.keys.len() as u32 - 1
             });
             let writes = numbers.get(&it.call).copied().unwrap_or(WriteRange::NONE);
-            let saw = ReadResult::Value(it.value.map_or(Value::Absent, |write| values[&write]));
+            let saw =
+                ReadResult::Value(it.value.map_or(StoredValue::Absent, |write| values[&write]));
             history
                 .operations
                 .insert(it.call, KeyOperation { key, writes, saw });

@@ -9,7 +9,7 @@ use rebound_engine::memory;
 
 /// The value of a key.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Value {
+pub enum StoredValue {
     /// No such key.
     #[default]
     Absent,
@@ -37,7 +37,7 @@ pub enum WriteResult {
 
 /// The values of a run's `MGET` replies, indexed by [`ReplyValuesRef`]. They do not fit into a message.
 #[derive(Clone, Debug, Default)]
-pub struct MgetValueTable(Vec<Value>);
+pub struct MgetValueTable(Vec<StoredValue>);
 
 impl MgetValueTable {
     /// Removes all values and keeps the allocation.
@@ -46,7 +46,7 @@ impl MgetValueTable {
     }
 
     /// Stores the values of a reply.
-    pub fn store(&mut self, values: impl Iterator<Item = Value>) -> ReplyValuesRef {
+    pub fn store(&mut self, values: impl Iterator<Item = StoredValue>) -> ReplyValuesRef {
         let first = self.0.len();
         self.0.extend(values);
         ReplyValuesRef {
@@ -57,11 +57,11 @@ impl MgetValueTable {
 
     /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
-        memory::of_list::<Value>(self.0.len())
+        memory::of_list::<StoredValue>(self.0.len())
     }
 
     /// Returns the values of a reply.
-    pub fn values(&self, elements: ReplyValuesRef) -> &[Value] {
+    pub fn values(&self, elements: ReplyValuesRef) -> &[StoredValue] {
         &self.0[elements.first as usize..][..usize::from(elements.count)]
     }
 }
@@ -69,9 +69,9 @@ impl MgetValueTable {
 /// The keys and values of a server, with the set of writes that produced them.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Dataset {
-    values: Vec<Value>,
+    values: Vec<StoredValue>,
     /// The keys of real clients, whose numbers are sparse.
-    named: BTreeMap<u32, Value>,
+    named: BTreeMap<u32, StoredValue>,
     lists: Vec<Vec<WriteId>>,
     free_lists: Vec<u32>,
     /// One bit per write of the run.
@@ -116,8 +116,8 @@ impl Dataset {
         } else {
             self.applied.len() * 64
         };
-        memory::of_list::<Value>(self.values.len())
-            + memory::of_list::<(u32, Value)>(self.named.len())
+        memory::of_list::<StoredValue>(self.values.len())
+            + memory::of_list::<(u32, StoredValue)>(self.named.len())
             + memory::of_list::<Vec<WriteId>>(self.lists.len())
             + memory::of_list::<WriteId>(elements)
             + memory::of_list::<u64>(self.applied.len())
@@ -152,7 +152,7 @@ impl Dataset {
         for key in from.keys().filter(|key| is_selected(*key)) {
             self.remove(key);
             let value = match from.get(key) {
-                Value::List(list) => {
+                StoredValue::List(list) => {
                     let elements = &from.lists[list as usize];
                     match self.list(key) {
                         Ok(own) => own.extend_from_slice(elements),
@@ -160,9 +160,10 @@ impl Dataset {
                     }
                     self.get(key)
                 }
-                value @ (Value::Absent | Value::Text(_) | Value::Number(_) | Value::Stream(_)) => {
-                    value
-                }
+                value @ (StoredValue::Absent
+                | StoredValue::Text(_)
+                | StoredValue::Number(_)
+                | StoredValue::Stream(_)) => value,
             };
             *self.value_mut(key) = value;
             if let Some(at) = from.expires.get(key) {
@@ -202,7 +203,7 @@ impl Dataset {
 
     /// Returns the value of `key`, even if it has expired.
     #[inline]
-    pub fn get(&self, key: u32) -> Value {
+    pub fn get(&self, key: u32) -> StoredValue {
         let value = self.values.get(key as usize);
         let value = value.or_else(|| self.named.get(&key));
         value.copied().unwrap_or_default()
@@ -212,7 +213,7 @@ impl Dataset {
     pub fn keys(&self) -> impl Iterator<Item = u32> + '_ {
         let named = self.named.iter().map(|(key, value)| (*key, value));
         let all = (0..).zip(&self.values).chain(named);
-        all.filter_map(|(key, value)| (*value != Value::Absent).then_some(key))
+        all.filter_map(|(key, value)| (*value != StoredValue::Absent).then_some(key))
     }
 
     /// Returns the key that expired first. `now` is in milliseconds since the start of the run.
@@ -229,8 +230,11 @@ impl Dataset {
     /// Returns the length of the list at `key`, or zero if it is not a list.
     pub fn list_len(&self, key: u32) -> usize {
         match self.get(key) {
-            Value::List(list) => self.lists[list as usize].len(),
-            Value::Absent | Value::Text(_) | Value::Number(_) | Value::Stream(_) => 0,
+            StoredValue::List(list) => self.lists[list as usize].len(),
+            StoredValue::Absent
+            | StoredValue::Text(_)
+            | StoredValue::Number(_)
+            | StoredValue::Stream(_) => 0,
         }
     }
 
@@ -272,7 +276,7 @@ impl Dataset {
     }
 
     #[inline]
-    fn value_mut(&mut self, key: u32) -> &mut Value {
+    fn value_mut(&mut self, key: u32) -> &mut StoredValue {
         if key as usize >= self.values.len() {
             return self.grow_for_key(key);
         }
@@ -280,33 +284,35 @@ impl Dataset {
     }
 
     #[cold]
-    fn grow_for_key(&mut self, key: u32) -> &mut Value {
+    fn grow_for_key(&mut self, key: u32) -> &mut StoredValue {
         if key >= NAMED_KEYS {
             return self.named.entry(key).or_default();
         }
-        self.values.resize(key as usize + 1, Value::Absent);
+        self.values.resize(key as usize + 1, StoredValue::Absent);
         &mut self.values[key as usize]
     }
 
     /// Returns the list at `key`, creating it if the key is absent.
     fn list(&mut self, key: u32) -> Result<&mut Vec<WriteId>, WrongType> {
         let list = match *self.value_mut(key) {
-            Value::List(list) => list,
-            Value::Absent => {
+            StoredValue::List(list) => list,
+            StoredValue::Absent => {
                 let list = self.free_lists.pop().unwrap_or_else(|| {
                     self.lists.push(Vec::new());
                     (self.lists.len() - 1) as u32
                 });
-                *self.value_mut(key) = Value::List(list);
+                *self.value_mut(key) = StoredValue::List(list);
                 list
             }
-            Value::Text(_) | Value::Number(_) | Value::Stream(_) => return Err(WrongType),
+            StoredValue::Text(_) | StoredValue::Number(_) | StoredValue::Stream(_) => {
+                return Err(WrongType);
+            }
         };
         Ok(&mut self.lists[list as usize])
     }
 
-    fn drop_list(&mut self, value: Value) {
-        if let Value::List(list) = value {
+    fn drop_list(&mut self, value: StoredValue) {
+        if let StoredValue::List(list) = value {
             self.lists[list as usize].clear();
             self.free_lists.push(list);
         }
@@ -341,24 +347,26 @@ impl Dataset {
     fn apply_to_keys(&mut self, op: ReplOp) -> Result<WriteResult, WrongType> {
         match op {
             ReplOp::Set(key, write) => {
-                let old = std::mem::replace(self.value_mut(key), Value::Text(write));
+                let old = std::mem::replace(self.value_mut(key), StoredValue::Text(write));
                 self.drop_list(old);
                 self.expires.remove(key);
-                Ok(self.execution(write, old != Value::Text(write)))
+                Ok(self.execution(write, old != StoredValue::Text(write)))
             }
             ReplOp::Incr(key, write) => {
                 let value = self.value_mut(key);
                 *value = match *value {
-                    Value::Absent => Value::Number(1),
-                    Value::Number(n) => Value::Number(n.wrapping_add(1)),
+                    StoredValue::Absent => StoredValue::Number(1),
+                    StoredValue::Number(n) => StoredValue::Number(n.wrapping_add(1)),
                     // The scenario's mix fixes the type of each key, so this is an application
                     // error.
-                    Value::Text(_) | Value::List(_) | Value::Stream(_) => return Err(WrongType),
+                    StoredValue::Text(_) | StoredValue::List(_) | StoredValue::Stream(_) => {
+                        return Err(WrongType);
+                    }
                 };
                 Ok(self.execution(write, true))
             }
             ReplOp::Del(key, write) => {
-                let changed = self.get(key) != Value::Absent;
+                let changed = self.get(key) != StoredValue::Absent;
                 self.remove(key);
                 Ok(self.execution(write, changed))
             }
@@ -367,11 +375,11 @@ impl Dataset {
                 Ok(self.execution(write, true))
             }
             ReplOp::LPop(key, write) => {
-                let changed = self.get(key) != Value::Absent;
-                if let Value::List(list) = self.get(key) {
+                let changed = self.get(key) != StoredValue::Absent;
+                if let StoredValue::List(list) = self.get(key) {
                     self.lists[list as usize].pop();
                     if self.lists[list as usize].is_empty() {
-                        *self.value_mut(key) = Value::Absent;
+                        *self.value_mut(key) = StoredValue::Absent;
                         self.free_lists.push(list);
                         self.expires.remove(key);
                     }
@@ -385,9 +393,11 @@ impl Dataset {
             ReplOp::XAdd(key, write) => {
                 let value = self.value_mut(key);
                 *value = match *value {
-                    Value::Absent => Value::Stream(1),
-                    Value::Stream(entries) => Value::Stream(entries.saturating_add(1)),
-                    Value::Text(_) | Value::Number(_) | Value::List(_) => return Err(WrongType),
+                    StoredValue::Absent => StoredValue::Stream(1),
+                    StoredValue::Stream(entries) => StoredValue::Stream(entries.saturating_add(1)),
+                    StoredValue::Text(_) | StoredValue::Number(_) | StoredValue::List(_) => {
+                        return Err(WrongType);
+                    }
                 };
                 Ok(self.execution(write, true))
             }
@@ -401,7 +411,7 @@ impl Dataset {
                 Ok(self.execution(write, changed))
             }
             ReplOp::ExpireAt(key, at) => {
-                if self.get(key) != Value::Absent {
+                if self.get(key) != StoredValue::Absent {
                     self.expires.set(key, at);
                 }
                 Ok(WriteResult::First)
@@ -452,7 +462,7 @@ mod tests {
             data.apply(ReplOp::Set(3, WriteId(70))),
             Ok(WriteResult::Again { changed: false })
         );
-        assert_eq!(data.get(3), Value::Text(WriteId(70)));
+        assert_eq!(data.get(3), StoredValue::Text(WriteId(70)));
         assert_eq!(
             data.apply(ReplOp::Set(3, WriteId(71))),
             Ok(WriteResult::First)
@@ -481,7 +491,7 @@ mod tests {
                 Ok(WriteResult::First)
             );
         }
-        assert_eq!(data.get(1), Value::Absent);
+        assert_eq!(data.get(1), StoredValue::Absent);
         assert_eq!(
             data.apply(ReplOp::Set(1, WriteId(9))),
             Ok(WriteResult::First)
@@ -514,14 +524,17 @@ mod tests {
         assert!(!data.is_expired(4, 9) && data.is_expired(4, 10) && !data.is_expired(5, 10));
         assert_eq!(
             data.get(4),
-            Value::Text(WriteId(1)),
+            StoredValue::Text(WriteId(1)),
             "nobody has removed it"
         );
         data.apply(ReplOp::Set(4, WriteId(2))).expect("a key");
         assert!(!data.is_expired(4, 10));
         data.apply(ReplOp::ExpireAt(4, 10)).expect("a key");
         data.apply(ReplOp::Expired(4)).expect("a key");
-        assert_eq!((data.get(4), data.first_expired(10)), (Value::Absent, None));
+        assert_eq!(
+            (data.get(4), data.first_expired(10)),
+            (StoredValue::Absent, None)
+        );
     }
 
     #[test]
@@ -533,7 +546,7 @@ mod tests {
         copy.copy_from(&data);
         assert_eq!(
             (copy.get(2), copy.get(9)),
-            (Value::Number(1), Value::Absent)
+            (StoredValue::Number(1), StoredValue::Absent)
         );
         assert!(copy.has(WriteId(1)) && !copy.has(WriteId(5)));
     }

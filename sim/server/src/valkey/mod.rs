@@ -27,7 +27,7 @@ mod topology;
 mod version;
 
 pub use address::{Addr, AddressBook, AddressEntry, NodeId};
-pub use data::{Dataset, MgetValueTable, Value, WriteResult};
+pub use data::{Dataset, MgetValueTable, StoredValue, WriteResult};
 pub use dropped::{DropCause, DroppedWrites};
 pub use epoch::Epoch;
 pub use event::{

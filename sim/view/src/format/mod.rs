@@ -15,7 +15,7 @@ use rebound_sim::scenario::DisplayNames;
 use rebound_sim::sentinel;
 use rebound_sim::valkey::{
     Addr, Epoch, FailoverEnd, FailoverState, Offset, Redirect, RedirectKind, ReplId,
-    ReplicationStatus, Reply, ReplyValuesRef, Role, Value, WriteId,
+    ReplicationStatus, Reply, ReplyValuesRef, Role, StoredValue, WriteId,
 };
 
 /// Formats a count with its noun: `1 redirect`, `2 redirects`.
@@ -313,14 +313,14 @@ pub(super) fn connect_failure(why: ConnectFailure) -> &'static str {
 }
 
 /// Describes a key's value. A string is identified by the write that set it.
-pub(super) fn value(value: Value) -> String {
+pub(super) fn value(value: StoredValue) -> String {
     match value {
-        Value::Absent => "no value".to_owned(),
-        Value::Text(WriteId::NONE) => "the operator's value".to_owned(),
-        Value::Text(write) => format!("the value of write {}", write.0),
-        Value::Number(number) => format!("the number {number}"),
-        Value::List(_) => "a list".to_owned(),
-        Value::Stream(entries) => format!("a stream of {entries}"),
+        StoredValue::Absent => "no value".to_owned(),
+        StoredValue::Text(WriteId::NONE) => "the operator's value".to_owned(),
+        StoredValue::Text(write) => format!("the value of write {}", write.0),
+        StoredValue::Number(number) => format!("the number {number}"),
+        StoredValue::List(_) => "a list".to_owned(),
+        StoredValue::Stream(entries) => format!("a stream of {entries}"),
     }
 }
 

@@ -55,7 +55,7 @@ pub struct RunState {
     paths: Vec<PathFaultView>,
     network: NetworkView,
     changed: Vec<ChangedHost>,
-    pub(crate) links: RelatedTraceRecords,
+    pub(crate) links: LinksToEarlierRecords,
 }
 
 /// An active fault on the path between two hosts.
@@ -78,7 +78,7 @@ pub enum ChangedHost {
 
 /// An application's command at a server's gates.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct CommandAdmissionAttempt {
+pub(crate) struct CommandAtServerGates {
     pub number: u32,
     pub hops: u32,
     pub ask: AttemptKind,
@@ -86,9 +86,9 @@ pub(crate) struct CommandAdmissionAttempt {
 
 /// Links from the latest record to earlier records. Reset for every record.
 #[derive(Copy, Clone, Debug, Default)]
-pub(crate) struct RelatedTraceRecords {
+pub(crate) struct LinksToEarlierRecords {
     /// For a gate decision about an application's command: that command.
-    pub attempt: Option<CommandAdmissionAttempt>,
+    pub attempt: Option<CommandAtServerGates>,
     /// For a delivery: the message, if its sending was observed.
     pub arrived: Option<SentMessageId>,
     /// For the start or end of a connection attempt: the attempt.
@@ -122,7 +122,7 @@ impl RunState {
             paths: Vec::new(),
             network: NetworkView::default(),
             changed: Vec::new(),
-            links: RelatedTraceRecords::default(),
+            links: LinksToEarlierRecords::default(),
         }
     }
 
@@ -406,7 +406,7 @@ impl RunState {
             && let Some(command) = client.command_mut(number)
         {
             let ask = command.on_gate(now, node, kind, verdict);
-            self.links.attempt = Some(CommandAdmissionAttempt {
+            self.links.attempt = Some(CommandAtServerGates {
                 number,
                 hops: command.hops,
                 ask,

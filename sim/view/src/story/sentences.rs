@@ -2,10 +2,10 @@
 
 use super::{cluster, process};
 use crate::format::{self, Describe, ReplicationStatusText, RoleText, TextWriter, append};
-use crate::run::{AttemptKind, CommandAdmissionAttempt, NodeView, RoleStatus, RunState};
+use crate::run::{AttemptKind, CommandAtServerGates, NodeView, RoleStatus, RunState};
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, TcpEvent};
-use rebound_sim::scenario::{Action, DisplayNames, Plan};
+use rebound_sim::scenario::{DisplayNames, Plan, TimelineAction};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{
     Behaviour, Command, CommandKind, ErrorKind, FailoverState, Flags, Gate, GateVerdict, Message,
@@ -198,7 +198,7 @@ impl EventSentenceWriter<'_> {
 
     /// Appends the clause that introduces a gate decision.
     fn attempt(&self, name: &str, peer: &str, text: &mut TextWriter<'_>) {
-        let Some(CommandAdmissionAttempt { number, ask, .. }) = self.run.links.attempt else {
+        let Some(CommandAtServerGates { number, ask, .. }) = self.run.links.attempt else {
             return append!(text, "handles ", name, " from ", peer);
         };
         match ask {
@@ -291,7 +291,7 @@ fn operator_command(plan: &Plan, node: NodeId, kind: CommandKind) -> Option<Comm
     let faults = plan.faults.specs.iter().map(|spec| &spec.action);
     let mut found = None;
     for action in timeline.chain(faults) {
-        let Action::Operator(at, commands) = action else {
+        let TimelineAction::Operator(at, commands) = action else {
             continue;
         };
         for command in commands.iter().filter(|command| command.kind() == kind) {

@@ -3,7 +3,7 @@
 use rebound_batch::verify::RunSpec;
 use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{ClientGroupReport, RunReport, WriteCounts};
-use rebound_sim::scenario::{Action, ClientGroup, Plan};
+use rebound_sim::scenario::{ClientGroup, Plan, TimelineAction};
 use rebound_sim::valkey::{Behaviour, Command};
 use serde_json::Value;
 
@@ -240,7 +240,7 @@ fn ends_connections(plan: &Plan) -> bool {
         let mut commands = action.commands().iter();
         matches!(
             action,
-            Action::Crash(..) | Action::HostDown(..) | Action::Reset(_)
+            TimelineAction::Crash(..) | TimelineAction::HostDown(..) | TimelineAction::Reset(_)
         ) || commands.any(|command| matches!(command, Command::Shutdown(_)))
     })
 }

@@ -16,14 +16,14 @@ use rebound_generate::swarm::{
     FaultInjection, FaultInjector, InjectionTargetNode, StableRoleInterval, SwarmFaultKind,
 };
 
-use super::coverage::{AbstractState, SceneSequence};
+use super::coverage::{AbstractServerStates, SceneSequence};
 use super::trial::FaultSearchTrial;
 
 /// The maximum number of entries, which bounds the memory of a search.
 const MAX_ENTRIES: usize = 4_096;
 
 /// A trial with its scenes, each paired with the index of its corpus entry.
-struct CorpusRun {
+struct CorpusTrial {
     trial: FaultSearchTrial,
     scenes: Vec<(usize, StableRoleInterval)>,
 }
@@ -31,7 +31,7 @@ struct CorpusRun {
 /// The record of one abstract state.
 struct CorpusEntry {
     /// A run that reached the state with the fewest injections. `scene` indexes its scenes.
-    path: Arc<CorpusRun>,
+    path: Arc<CorpusTrial>,
     scene: usize,
     /// The number of injections needed to reach the state.
     depth: usize,
@@ -45,7 +45,7 @@ struct CorpusEntry {
 
 #[derive(Default)]
 pub(super) struct Corpus {
-    indices: BTreeMap<AbstractState, usize>,
+    indices: BTreeMap<AbstractServerStates, usize>,
     entries: Vec<CorpusEntry>,
 }
 
@@ -72,7 +72,7 @@ impl Corpus {
             critical.push(state.in_failover());
         }
         let trial = trial.clone();
-        let path = Arc::new(CorpusRun { trial, scenes });
+        let path = Arc::new(CorpusTrial { trial, scenes });
         for (scene, (index, _)) in path.scenes.iter().enumerate() {
             let (depth, path) = (path.up_to(scene).count(), Arc::clone(&path));
             match self.entries.get_mut(*index) {
@@ -135,7 +135,7 @@ impl Corpus {
     /// Picks a scene of `path`: either one during a failover, or any, weighted by duration.
     fn elsewhere<'p>(
         &self,
-        path: &'p CorpusRun,
+        path: &'p CorpusTrial,
         draw: &mut Draw,
     ) -> Option<&'p (usize, StableRoleInterval)> {
         let aims = draw.once_in(2);
@@ -160,7 +160,7 @@ fn weighted<T>(all: &[T], weight: impl Fn(&T) -> u64, draw: &mut Draw) -> Option
     })
 }
 
-impl CorpusRun {
+impl CorpusTrial {
     /// Returns the injections that precede a scene.
     fn up_to(&self, scene: usize) -> impl Iterator<Item = &FaultInjection> {
         let from = self.scenes[scene].1.from;

@@ -32,7 +32,7 @@ enum ReplicaElectionProgress {
 
 /// The abstract state of all servers. The search treats scenes with equal states as equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct AbstractState {
+pub(crate) struct AbstractServerStates {
     /// Sorted, so that states which differ only by a permutation of nodes are equal.
     parts: Vec<NodeSummary>,
     in_flight: InFlightMessageKind,
@@ -43,7 +43,7 @@ pub(crate) struct AbstractState {
     phase: CoveragePhase,
 }
 
-impl AbstractState {
+impl AbstractServerStates {
     /// Returns whether a failover or an election is in progress.
     pub(crate) fn in_failover(&self) -> bool {
         match self.phase {
@@ -61,7 +61,7 @@ impl AbstractState {
 }
 
 /// The scenes of a run, in order.
-pub(crate) type SceneSequence = Vec<(AbstractState, StableRoleInterval)>;
+pub(crate) type SceneSequence = Vec<(AbstractServerStates, StableRoleInterval)>;
 
 /// A run with more scenes than this is repeating itself.
 const MAX_SCENES: usize = 100;
@@ -248,7 +248,7 @@ impl<'p> AbstractStateTracker<'p> {
         }
         let mut parts = self.parts.clone();
         parts.sort_unstable();
-        let state = AbstractState {
+        let state = AbstractServerStates {
             parts,
             in_flight: self.in_flight,
             decided: self.decided,

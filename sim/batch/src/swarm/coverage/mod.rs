@@ -9,7 +9,7 @@ mod sink;
 
 pub use report::{CoverageReport, UncoveredEvents};
 
-pub(crate) use abstract_state::{AbstractState, SceneSequence};
+pub(crate) use abstract_state::{AbstractServerStates, SceneSequence};
 pub(crate) use domain::CoverageDomain;
 pub(crate) use sink::CoverageSink;
 

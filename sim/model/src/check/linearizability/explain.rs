@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::counters::{CounterContradiction, contradiction};
-use super::operation::{Action, Operation};
+use super::operation::{ClientOperation, OperationEffect};
 use super::operations::{OperationOrigin, answered_by};
 use rebound_history::single::{self, is_linearizable};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Value, WriteId};
+use rebound_server::valkey::{StoredValue, WriteId};
 
 /// The most operations that a finding lists.
 const MAX_OPERATIONS_SHOWN: usize = 8;
@@ -16,10 +16,14 @@ const MAX_OPERATIONS_SHOWN: usize = 8;
 /// operation whose reply makes them so.
 pub(super) fn describe<'a>(
     plan: &Plan,
-    all: &[Operation],
+    all: &[ClientOperation],
     origin: impl Fn(usize) -> &'a OperationOrigin,
 ) -> (usize, String) {
-    let plain: Vec<single::Operation> = all.iter().copied().map(Operation::to_history).collect();
+    let plain: Vec<single::Operation> = all
+        .iter()
+        .copied()
+        .map(ClientOperation::to_history)
+        .collect();
     let last = single::first_violation(&plain);
     let state = single::prefix_until(&plain, all[last].returned);
     let before = state.len() - 1;
@@ -44,8 +48,10 @@ pub(super) fn describe<'a>(
     let history = all;
     let writers: BTreeMap<WriteId, usize> = (0..history.len())
         .filter_map(|index| match history[index].action {
-            Action::Write(write) => Some((write, index)),
-            Action::Read(_) | Action::Remove | Action::Increment(_) => None,
+            OperationEffect::Write(write) => Some((write, index)),
+            OperationEffect::Read(_) | OperationEffect::Remove | OperationEffect::Increment(_) => {
+                None
+            }
         })
         .collect();
     let name = |index: usize| {
@@ -64,17 +70,20 @@ pub(super) fn describe<'a>(
                 None => format!("from {from}, never acknowledged"),
             };
             let what = match operation.action {
-                Action::Read(Value::Text(write)) => match writers.get(&write) {
+                OperationEffect::Read(StoredValue::Text(write)) => match writers.get(&write) {
                     Some(writer) => format!(" returned what {} wrote", name(*writer)),
                     None => " returned a value that nobody wrote".to_owned(),
                 },
-                Action::Read(Value::Absent) => " returned no value".to_owned(),
-                Action::Read(Value::Number(number)) | Action::Increment(Some(number)) => {
+                OperationEffect::Read(StoredValue::Absent) => " returned no value".to_owned(),
+                OperationEffect::Read(StoredValue::Number(number))
+                | OperationEffect::Increment(Some(number)) => {
                     format!(" returned {number}")
                 }
-                Action::Read(Value::List(_)) => " returned a list".to_owned(),
-                Action::Read(Value::Stream(_)) => " returned a stream".to_owned(),
-                Action::Write(_) | Action::Remove | Action::Increment(None) => String::new(),
+                OperationEffect::Read(StoredValue::List(_)) => " returned a list".to_owned(),
+                OperationEffect::Read(StoredValue::Stream(_)) => " returned a stream".to_owned(),
+                OperationEffect::Write(_)
+                | OperationEffect::Remove
+                | OperationEffect::Increment(None) => String::new(),
             };
             format!("{} ({when}){what}", name(*index))
         })

@@ -13,7 +13,7 @@ mod tests;
 
 use std::sync::Arc;
 
-use self::operation::Operation;
+use self::operation::ClientOperation;
 use self::operations::CheckedOperations;
 pub use self::operations::RunHistory;
 use super::event_kind::{EventKind, EventKinds};
@@ -65,11 +65,15 @@ impl Check for Linearizability {
 
 impl Linearizability {
     fn judge_key(&self, positions: &[u32], end: Time, findings: &mut Findings) {
-        let all: Vec<Operation> = positions
+        let all: Vec<ClientOperation> = positions
             .iter()
             .map(|position| self.operations.all[*position as usize])
             .collect();
-        let plain: Vec<_> = all.iter().copied().map(Operation::to_history).collect();
+        let plain: Vec<_> = all
+            .iter()
+            .copied()
+            .map(ClientOperation::to_history)
+            .collect();
         let history: Vec<_> = prepare(&plain).into_iter().map(|(_, one)| one).collect();
         let key = &self.plan.names().key(all[0].key);
         match is_linearizable(&history) {

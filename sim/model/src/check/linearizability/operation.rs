@@ -2,13 +2,13 @@
 
 use rebound_engine::Time;
 use rebound_history::single;
-use rebound_server::valkey::{CommandKind, Value, WriteEffect, WriteId};
+use rebound_server::valkey::{CommandKind, StoredValue, WriteEffect, WriteId};
 
 /// The effect or result of an operation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum OperationEffect {
     /// Returns this value.
-    Read(Value),
+    Read(StoredValue),
     /// Sets the key to the value of this write.
     Write(WriteId),
     /// Deletes the key.
@@ -17,13 +17,13 @@ pub(super) enum Action {
     Increment(Option<u32>),
 }
 
-impl Action {
+impl OperationEffect {
     /// Returns the action of a write by a command of `kind`, or `None` if the check ignores it.
-    pub(super) fn of_write(kind: CommandKind, write: WriteId) -> Option<Action> {
+    pub(super) fn of_write(kind: CommandKind, write: WriteId) -> Option<OperationEffect> {
         match kind.writes() {
-            WriteEffect::Sets => Some(Action::Write(write)),
-            WriteEffect::Removes => Some(Action::Remove),
-            WriteEffect::Increments => Some(Action::Increment(None)),
+            WriteEffect::Sets => Some(OperationEffect::Write(write)),
+            WriteEffect::Removes => Some(OperationEffect::Remove),
+            WriteEffect::Increments => Some(OperationEffect::Increment(None)),
             WriteEffect::Nothing | WriteEffect::Otherwise => None,
         }
     }
@@ -31,30 +31,34 @@ impl Action {
 
 /// An operation, from the issue of its command to the reply.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct Operation {
+pub(super) struct ClientOperation {
     pub(super) key: u32,
     pub(super) invoked: Time,
     /// [`Time::NEVER`] if the outcome is unknown: it may take effect any time after `invoked`, or
     /// not at all.
     pub(super) returned: Time,
-    pub(super) action: Action,
+    pub(super) action: OperationEffect,
 }
 
-impl Operation {
+impl ClientOperation {
     /// Converts the operation for the search in `rebound-history`.
     pub(super) fn to_history(self) -> single::Operation {
         let action = match self.action {
-            Action::Read(Value::Absent) => single::Action::Read(single::Value::Absent),
-            Action::Read(Value::Text(write)) => single::Action::Read(single::Value::Text(write.0)),
-            Action::Read(Value::Number(number)) => {
+            OperationEffect::Read(StoredValue::Absent) => {
+                single::Action::Read(single::Value::Absent)
+            }
+            OperationEffect::Read(StoredValue::Text(write)) => {
+                single::Action::Read(single::Value::Text(write.0))
+            }
+            OperationEffect::Read(StoredValue::Number(number)) => {
                 single::Action::Read(single::Value::Number(number))
             }
-            Action::Read(Value::List(_) | Value::Stream(_)) => {
+            OperationEffect::Read(StoredValue::List(_) | StoredValue::Stream(_)) => {
                 single::Action::Read(single::Value::Foreign)
             }
-            Action::Write(write) => single::Action::Write(write.0),
-            Action::Remove => single::Action::Remove,
-            Action::Increment(count) => single::Action::Increment(count),
+            OperationEffect::Write(write) => single::Action::Write(write.0),
+            OperationEffect::Remove => single::Action::Remove,
+            OperationEffect::Increment(count) => single::Action::Increment(count),
         };
         single::Operation {
             invoked: self.invoked,

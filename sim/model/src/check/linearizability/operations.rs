@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use super::operation::{Action, Operation};
+use super::operation::{ClientOperation, OperationEffect};
 use crate::check::history::{CommandRef, CompletedRead, HistoryEvent, HistoryScope};
 use crate::trace::{Event, Record, Sink};
 use rebound_client::{ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
 use rebound_history::RecordedOperation;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, Value, WriteId};
+use rebound_server::valkey::{Addr, StoredValue, WriteId};
 
 /// The command behind an operation, and the node that replied.
 #[derive(Copy, Clone, Debug)]
@@ -22,7 +22,7 @@ pub(super) struct OperationOrigin {
 /// The operations that the check covers. Writes are appended when issued, reads when they return.
 pub(super) struct CheckedOperations {
     scope: HistoryScope,
-    pub(super) all: Vec<Operation>,
+    pub(super) all: Vec<ClientOperation>,
     /// Parallel to `all`.
     pub(super) origin: Vec<OperationOrigin>,
     /// Indexed by [`WriteId`]: the index in `all`, if the write is covered.
@@ -40,7 +40,7 @@ impl CheckedOperations {
     }
 
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<Operation>(self.all.len())
+        memory::of_list::<ClientOperation>(self.all.len())
             + memory::of_list::<OperationOrigin>(self.origin.len())
             + memory::of_list::<Option<u32>>(self.writes.len())
     }
@@ -71,10 +71,11 @@ impl CheckedOperations {
         for position in 0..writes.count {
             let write = WriteId(writes.first.0 + u32::from(position));
             let key = keys.key(position);
-            let action = Action::of_write(command.2, write).filter(|_| self.scope.key(key));
+            let action =
+                OperationEffect::of_write(command.2, write).filter(|_| self.scope.key(key));
             self.writes.push(action.map(|_| self.all.len() as u32));
             if let Some(action) = action {
-                self.all.push(Operation {
+                self.all.push(ClientOperation {
                     key,
                     invoked: now,
                     returned: Time::NEVER,
@@ -96,8 +97,10 @@ impl CheckedOperations {
             let position = *position as usize;
             let operation = &mut self.all[position];
             operation.returned = now;
-            if let (Action::Increment(count), ReadResult::Value(Value::Number(number))) =
-                (&mut operation.action, saw)
+            if let (
+                OperationEffect::Increment(count),
+                ReadResult::Value(StoredValue::Number(number)),
+            ) = (&mut operation.action, saw)
             {
                 *count = Some(number);
             }
@@ -109,11 +112,11 @@ impl CheckedOperations {
         if !self.scope.covers(&read) {
             return;
         }
-        self.all.push(Operation {
+        self.all.push(ClientOperation {
             key: read.key,
             invoked: read.issued,
             returned,
-            action: Action::Read(read.value),
+            action: OperationEffect::Read(read.value),
         });
         self.origin.push(OperationOrigin {
             command: read.command,

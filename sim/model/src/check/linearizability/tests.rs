@@ -1,13 +1,13 @@
 //! Tests of the `linearizability` check.
 
-use super::operation::Action;
+use super::operation::OperationEffect;
 use super::operations::OperationOrigin;
 use super::*;
 use crate::check::testing::{plan, read, write};
 use crate::check::{CheckId, Checks};
 use rebound_client::ClientId;
 use rebound_engine::Duration;
-use rebound_server::valkey::{CommandKind, Value, WriteId};
+use rebound_server::valkey::{CommandKind, StoredValue, WriteId};
 
 const ON: &str = r#"{"linearizability": {"enabled": true}}"#;
 
@@ -15,8 +15,8 @@ fn at(millis: u64) -> Time {
     Time::ZERO + Duration::millis(millis)
 }
 
-fn operation(from: u64, until: u64, action: Action) -> Operation {
-    Operation {
+fn operation(from: u64, until: u64, action: OperationEffect) -> ClientOperation {
+    ClientOperation {
         key: 5,
         invoked: at(from),
         returned: at(until),
@@ -33,7 +33,7 @@ fn found(checks: &str, sets: &[(u64, u64)], gets: &[(u32, u64, u64)]) -> Vec<Raw
         events.extend(write(CommandKind::Set, number as u32, 5, at(*from), until));
     }
     for (told, from, until) in gets {
-        let value = Value::Text(WriteId(*told));
+        let value = StoredValue::Text(WriteId(*told));
         events.push((at(*until), read(5, value, at(*from), at(*until))));
     }
     events.sort_by_key(|(at, _)| *at);
@@ -68,11 +68,15 @@ fn a_finding_names_the_few_operations_that_show_it() {
 
 #[test]
 fn overwritten_deletions_are_omitted() {
-    let mut all: Vec<Operation> = (0..10)
-        .map(|n| operation(n * 10, n * 10 + 5, Action::Remove))
+    let mut all: Vec<ClientOperation> = (0..10)
+        .map(|n| operation(n * 10, n * 10 + 5, OperationEffect::Remove))
         .collect();
-    all.push(operation(200, 210, Action::Write(WriteId(0))));
-    all.push(operation(220, 230, Action::Read(Value::Absent)));
+    all.push(operation(200, 210, OperationEffect::Write(WriteId(0))));
+    all.push(operation(
+        220,
+        230,
+        OperationEffect::Read(StoredValue::Absent),
+    ));
     let origin = OperationOrigin {
         command: (ClientId(0), 0, CommandKind::Get),
         from: None,

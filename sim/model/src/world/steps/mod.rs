@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::trace::{Event, FaultKind};
 use rebound_scenario::results::{StepOutcome, StepReport};
-use rebound_scenario::scenario::{Action, Plan, SentinelAction};
+use rebound_scenario::scenario::{Plan, SentinelAction, TimelineAction};
 use rebound_server::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
 use rebound_server::valkey::{
     Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualFailoverEnd,
@@ -132,7 +132,7 @@ impl TimelineStepTracker {
         };
         let plan = Arc::clone(&self.plan);
         let action = &plan.timeline[step].action;
-        if let Action::Operator(node, commands) = action {
+        if let TimelineAction::Operator(node, commands) = action {
             for &command in commands {
                 let node = *node;
                 self.requests.push(OperatorRequest {
@@ -150,8 +150,10 @@ impl TimelineStepTracker {
                     self.skip(step, TimelineStepProblem::UnknownPrimary(primary));
                 }
             }
-        } else if let (Action::Sentinel(_, SentinelAction::Commands(commands)), Some(sentinel)) =
-            (action, sentinel)
+        } else if let (
+            TimelineAction::Sentinel(_, SentinelAction::Commands(commands)),
+            Some(sentinel),
+        ) = (action, sentinel)
         {
             let failovers = commands.iter().filter(|it| **it != SentinelCommand::Reset);
             let started = |_| {

@@ -3,21 +3,21 @@
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
-    Action, PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, Trigger, TriggerMessage,
-    nearest,
+    PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, TimelineAction, Trigger,
+    TriggerMessage, nearest,
 };
 use rebound_server::sentinel::{FailoverMode, SentinelCommand};
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
 /// Describes an action in a few words, such as `FAILOVER on old` or `crash new`.
-pub(super) fn action(plan: &Plan, action: &Action) -> String {
+pub(super) fn action(plan: &Plan, action: &TimelineAction) -> String {
     let on_node = |verb: &str, node: &NodeId| format!("{verb} {}", plan.node_name(*node));
     match action {
-        Action::Operator(node, commands) => {
+        TimelineAction::Operator(node, commands) => {
             let commands: Vec<String> = commands.iter().map(|it| command(plan, *it)).collect();
             on_node(&format!("{} on", commands.join("; ")), node)
         }
-        Action::Point(name, nodes) => {
+        TimelineAction::Point(name, nodes) => {
             let name = &plan
                 .addresses
                 .entry(Addr((plan.nodes.len() + name) as u16))
@@ -25,25 +25,27 @@ pub(super) fn action(plan: &Plan, action: &Action) -> String {
             let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
             format!("point {name} to {}", nodes.join(", "))
         }
-        Action::Sentinel(which, action) => {
+        TimelineAction::Sentinel(which, action) => {
             let sentinel = match which {
                 SentinelTarget::This(sentinel) => plan.names().sentinel(*sentinel),
                 SentinelTarget::Leader => "sentinel/leader".to_owned(),
             };
             format!("{} {sentinel}", sentinel_action(action))
         }
-        Action::Paths(_, PathFault::Cut(_), lasts) => format!("cut for {lasts}"),
-        Action::Paths(_, PathFault::Clog(_), lasts) => format!("clog for {lasts}"),
-        Action::Paths(_, PathFault::Spike(_), lasts) => format!("spike for {lasts}"),
-        Action::Paths(_, PathFault::Loss(_), lasts) => format!("loss for {lasts}"),
-        Action::Reset(_) => "reset".to_owned(),
-        Action::Pause(node, _) => on_node("pause", node),
-        Action::Refuse(node, _) => on_node("refuse", node),
-        Action::Slow(node, ..) => on_node("slow", node),
-        Action::Crash(node, _) => on_node("crash", node),
-        Action::HostDown(node, _) => on_node("host_down", node),
-        Action::Restart(node) => on_node("restart", node),
-        Action::JumpClock(process, _) => format!("jump_clock {}", plan.names().party(*process)),
+        TimelineAction::Paths(_, PathFault::Cut(_), lasts) => format!("cut for {lasts}"),
+        TimelineAction::Paths(_, PathFault::Clog(_), lasts) => format!("clog for {lasts}"),
+        TimelineAction::Paths(_, PathFault::Spike(_), lasts) => format!("spike for {lasts}"),
+        TimelineAction::Paths(_, PathFault::Loss(_), lasts) => format!("loss for {lasts}"),
+        TimelineAction::Reset(_) => "reset".to_owned(),
+        TimelineAction::Pause(node, _) => on_node("pause", node),
+        TimelineAction::Refuse(node, _) => on_node("refuse", node),
+        TimelineAction::Slow(node, ..) => on_node("slow", node),
+        TimelineAction::Crash(node, _) => on_node("crash", node),
+        TimelineAction::HostDown(node, _) => on_node("host_down", node),
+        TimelineAction::Restart(node) => on_node("restart", node),
+        TimelineAction::JumpClock(process, _) => {
+            format!("jump_clock {}", plan.names().party(*process))
+        }
     }
 }
 

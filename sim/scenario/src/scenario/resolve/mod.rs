@@ -81,7 +81,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         added.map_err(|message| FieldError::new("sentinel.count", message))?;
     }
     let mut real = real::plan(scenario)?;
-    let mut context = timeline::Context {
+    let mut context = timeline::ActionTargets {
         real: &mut real,
         names: &names,
         addresses: &mut addresses,

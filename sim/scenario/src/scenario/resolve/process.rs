@@ -2,7 +2,7 @@
 
 use super::Result;
 use super::names::NameTable;
-use crate::scenario::plan::{Action, SentinelAction, SentinelTarget};
+use crate::scenario::plan::{SentinelAction, SentinelTarget, TimelineAction};
 
 use rebound_server::valkey::NodeId;
 
@@ -31,12 +31,12 @@ impl ProcessTarget {
     /// Returns the form of a fault that applies to this process.
     pub(super) fn action(
         self,
-        on_node: impl Fn(NodeId) -> Action,
+        on_node: impl Fn(NodeId) -> TimelineAction,
         on_sentinel: SentinelAction,
-    ) -> Action {
+    ) -> TimelineAction {
         match self {
             ProcessTarget::Node(node) => on_node(node),
-            ProcessTarget::Sentinel(sentinel) => Action::Sentinel(sentinel, on_sentinel),
+            ProcessTarget::Sentinel(sentinel) => TimelineAction::Sentinel(sentinel, on_sentinel),
         }
     }
 }

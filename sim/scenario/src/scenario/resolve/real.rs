@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::names::NameTable;
 use super::{FieldError, Result, check};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
-use crate::scenario::plan::{Action, Trigger};
+use crate::scenario::plan::{TimelineAction, Trigger};
 use crate::scenario::real::{RealServerCondition, RealServerPlan, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
@@ -239,7 +239,7 @@ pub(super) fn clock_jump(
     node: &str,
     [forward, back]: [Option<Duration>; 2],
     names: &NameTable<'_>,
-) -> Result<Action> {
+) -> Result<TimelineAction> {
     const WEEK: Duration = Duration::secs(7 * 86_400);
     let (field, by, sign) = match (forward, back) {
         (Some(by), None) => ("forward", by, 1),
@@ -256,7 +256,10 @@ pub(super) fn clock_jump(
         bail!(format!("{path}.{field}"), "expected a week at most");
     }
     let process = process(format!("{path}.node"), node, names)?;
-    Ok(Action::JumpClock(process, sign * by.as_nanos() as i64))
+    Ok(TimelineAction::JumpClock(
+        process,
+        sign * by.as_nanos() as i64,
+    ))
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use crate::scenario::format::{
     StepSpec, TriggerSpec,
 };
 use crate::scenario::plan::{
-    Action, FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget,
-    StepTiming, TimelineItem, Trigger,
+    FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget, StepTiming,
+    TimelineAction, TimelineItem, Trigger,
 };
 use rebound_engine::{Duration, Probability, RunLimits, Time};
 use rebound_net::Direction;
@@ -25,7 +25,7 @@ const MAX_ITEMS: usize = 1_000;
 const MAX_COMMANDS: usize = 100;
 
 /// The parts of the plan that actions refer to.
-pub struct Context<'k> {
+pub struct ActionTargets<'k> {
     pub names: &'k NameTable<'k>,
     pub addresses: &'k mut AddressBook,
     pub sentinel: Option<&'k SentinelPlan>,
@@ -33,14 +33,21 @@ pub struct Context<'k> {
     pub real: &'k mut RealServerPlan,
 }
 
-pub fn timeline(written: &[StepSpec], context: &mut Context<'_>) -> Result<Vec<TimelineItem>> {
+pub fn timeline(
+    written: &[StepSpec],
+    context: &mut ActionTargets<'_>,
+) -> Result<Vec<TimelineItem>> {
     check_count("timeline", written.len())?;
     (written.iter().enumerate())
         .map(|(index, item)| timeline_item(&format!("timeline[{index}]"), item, context))
         .collect()
 }
 
-fn timeline_item(path: &str, item: &StepSpec, context: &mut Context<'_>) -> Result<TimelineItem> {
+fn timeline_item(
+    path: &str,
+    item: &StepSpec,
+    context: &mut ActionTargets<'_>,
+) -> Result<TimelineItem> {
     let after = item.after.unwrap_or(Duration::ZERO);
     check::not_longer_than_a_run(format!("{path}.after"), after)?;
     let action = action(
@@ -140,28 +147,28 @@ fn is_fault(act: &ActionSpec) -> bool {
 }
 
 /// Returns an action's duration, if it has one.
-fn length(action: &Action) -> Option<Duration> {
+fn length(action: &TimelineAction) -> Option<Duration> {
     match action {
-        Action::Paths(_, _, lasts)
-        | Action::Pause(_, lasts)
-        | Action::Refuse(_, lasts)
-        | Action::Slow(_, _, lasts)
-        | Action::HostDown(_, lasts) => Some(*lasts),
-        Action::Crash(_, restart_after) => *restart_after,
-        Action::Sentinel(_, action) => match action {
+        TimelineAction::Paths(_, _, lasts)
+        | TimelineAction::Pause(_, lasts)
+        | TimelineAction::Refuse(_, lasts)
+        | TimelineAction::Slow(_, _, lasts)
+        | TimelineAction::HostDown(_, lasts) => Some(*lasts),
+        TimelineAction::Crash(_, restart_after) => *restart_after,
+        TimelineAction::Sentinel(_, action) => match action {
             SentinelAction::Pause(lasts) | SentinelAction::HostDown(lasts) => Some(*lasts),
             SentinelAction::Crash(restart_after) => *restart_after,
             SentinelAction::Commands(_) | SentinelAction::Restart => None,
         },
-        Action::Operator(..)
-        | Action::Point(..)
-        | Action::Reset(_)
-        | Action::Restart(_)
-        | Action::JumpClock(..) => None,
+        TimelineAction::Operator(..)
+        | TimelineAction::Point(..)
+        | TimelineAction::Reset(_)
+        | TimelineAction::Restart(_)
+        | TimelineAction::JumpClock(..) => None,
     }
 }
 
-pub fn faults(written: &RandomFaults, context: &mut Context<'_>) -> Result<Faults> {
+pub fn faults(written: &RandomFaults, context: &mut ActionTargets<'_>) -> Result<Faults> {
     check_count("faults.may", written.may.len())?;
     let specs = (written.may.iter().enumerate())
         .map(|(index, may)| fault(&format!("faults.may[{index}]"), may, context))
@@ -173,7 +180,7 @@ pub fn faults(written: &RandomFaults, context: &mut Context<'_>) -> Result<Fault
     })
 }
 
-fn fault(path: &str, may: &RandomFaultSpec, context: &mut Context<'_>) -> Result<FaultSpec> {
+fn fault(path: &str, may: &RandomFaultSpec, context: &mut ActionTargets<'_>) -> Result<FaultSpec> {
     let chance = may.chance_ppm.unwrap_or(1_000_000);
     check::between(format!("{path}.chance_ppm"), chance, 0, 1_000_000)?;
     let (first, last) = may.between;
@@ -261,8 +268,8 @@ fn action(
     path: &str,
     act: &ActionSpec,
     length: DurationSource,
-    context: &mut Context<'_>,
-) -> Result<Action> {
+    context: &mut ActionTargets<'_>,
+) -> Result<TimelineAction> {
     let names = context.names;
     let node = |kind: &str, name: &str| names.node(format!("{path}.{kind}.node"), name);
     let process =
@@ -285,15 +292,15 @@ fn action(
                     let commands = (run.iter().enumerate())
                         .map(|(n, text)| sentinel::command(&format!("{path}[{n}]"), text, plan));
                     let commands = SentinelAction::Commands(commands.collect::<Result<_>>()?);
-                    Action::Sentinel(sentinel, commands)
+                    TimelineAction::Sentinel(sentinel, commands)
                 }
                 (ProcessTarget::Node(node), _) => {
-                    Action::Operator(node, commands(&path, run, context)?)
+                    TimelineAction::Operator(node, commands(&path, run, context)?)
                 }
                 (ProcessTarget::Sentinel(_), None) => return Err(no_sentinel(path)),
             }
         }
-        ActionSpec::Point { name, to } => Action::Point(
+        ActionSpec::Point { name, to } => TimelineAction::Point(
             names.dns_name(at("point.name"), name)?,
             names.node_list(&at("point.to"), to)?,
         ),
@@ -305,17 +312,17 @@ fn action(
                 sentinel::check_coordinated(&at("sentinel.failover"), sentinel)?;
             }
             let commands = SentinelCommand::Failover(*failover);
-            Action::Sentinel(
+            TimelineAction::Sentinel(
                 SentinelTarget::This(SentinelId(0)),
                 SentinelAction::Commands(vec![commands]),
             )
         }
-        ActionSpec::Cut(between) => Action::Paths(
+        ActionSpec::Cut(between) => TimelineAction::Paths(
             paths("cut", &between.from, &between.to, between.both_ways)?,
             PathFault::Cut(between.direction.map(direction)),
             duration("cut", &between.lasts)?,
         ),
-        ActionSpec::Clog(between) => Action::Paths(
+        ActionSpec::Clog(between) => TimelineAction::Paths(
             paths("clog", &between.from, &between.to, between.both_ways)?,
             PathFault::Clog(between.direction.map(direction)),
             duration("clog", &between.lasts)?,
@@ -329,7 +336,7 @@ fn action(
         } => {
             let paths = paths("spike", from, to, *both_ways)?;
             check::positive(at("spike.extra"), *extra)?;
-            Action::Paths(paths, PathFault::Spike(*extra), duration("spike", lasts)?)
+            TimelineAction::Paths(paths, PathFault::Spike(*extra), duration("spike", lasts)?)
         }
         ActionSpec::Loss {
             from,
@@ -341,19 +348,22 @@ fn action(
             let paths = paths("loss", from, to, *both_ways)?;
             check::loss_ppm(at("loss.loss_ppm"), *loss_ppm)?;
             let odds = Probability::per_million(*loss_ppm);
-            Action::Paths(paths, PathFault::Loss(odds), duration("loss", lasts)?)
+            TimelineAction::Paths(paths, PathFault::Loss(odds), duration("loss", lasts)?)
         }
         ActionSpec::Reset {
             from,
             to,
             both_ways,
-        } => Action::Reset(paths("reset", from, to, *both_ways)?),
+        } => TimelineAction::Reset(paths("reset", from, to, *both_ways)?),
         ActionSpec::Pause { node: name, lasts } => {
             let (process, lasts) = (process("pause", name)?, duration("pause", lasts)?);
-            process.action(|id| Action::Pause(id, lasts), SentinelAction::Pause(lasts))
+            process.action(
+                |id| TimelineAction::Pause(id, lasts),
+                SentinelAction::Pause(lasts),
+            )
         }
         ActionSpec::Refuse { node: name, lasts } => {
-            Action::Refuse(node("refuse", name)?, duration("refuse", lasts)?)
+            TimelineAction::Refuse(node("refuse", name)?, duration("refuse", lasts)?)
         }
         ActionSpec::Slow {
             node: name,
@@ -362,7 +372,7 @@ fn action(
         } => {
             check::between(at("slow.factor"), *factor, 2, 1_000_000)?;
             let node = node("slow", name)?;
-            Action::Slow(node, *factor, duration("slow", lasts)?)
+            TimelineAction::Slow(node, *factor, duration("slow", lasts)?)
         }
         ActionSpec::Crash {
             node: name,
@@ -370,15 +380,18 @@ fn action(
         } => {
             let process = process("crash", name)?;
             let down = length.optional(&at("crash"), "restart_after", *restart_after)?;
-            process.action(|id| Action::Crash(id, down), SentinelAction::Crash(down))
+            process.action(
+                |id| TimelineAction::Crash(id, down),
+                SentinelAction::Crash(down),
+            )
         }
         ActionSpec::HostDown { node: name, lasts } => {
             let (process, lasts) = (process("host_down", name)?, duration("host_down", lasts)?);
-            let on_node = |id| Action::HostDown(id, lasts);
+            let on_node = |id| TimelineAction::HostDown(id, lasts);
             process.action(on_node, SentinelAction::HostDown(lasts))
         }
         ActionSpec::Restart { node: name } => {
-            process("restart", name)?.action(Action::Restart, SentinelAction::Restart)
+            process("restart", name)?.action(TimelineAction::Restart, SentinelAction::Restart)
         }
         ActionSpec::JumpClock {
             node,
@@ -396,7 +409,7 @@ fn no_sentinel(path: String) -> FieldError {
 }
 
 /// Parses an operator's commands to a node.
-fn commands(path: &str, run: &[String], context: &mut Context<'_>) -> Result<Vec<Command>> {
+fn commands(path: &str, run: &[String], context: &mut ActionTargets<'_>) -> Result<Vec<Command>> {
     let commands = (run.iter().enumerate())
         .map(|(index, text)| {
             codec::parse(text, context.addresses)

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::scenario::plan::{Action, HostSelector};
+use crate::scenario::plan::{HostSelector, TimelineAction};
 use rebound_net::HostId;
 use rebound_server::valkey::{ClusterFailover, HashSlot, SetSlot};
 
@@ -184,7 +184,7 @@ fn cluster_commands_are_parsed() {
     ]);
     let item = json!([{"at": "1s", "do": {"command": {"node": "a2", "run": run}}}]);
     let plan = plan_with("/timeline", item);
-    let Action::Operator(NodeId(3), commands) = &plan.timeline[0].action else {
+    let TimelineAction::Operator(NodeId(3), commands) = &plan.timeline[0].action else {
         panic!("{:?}", plan.timeline[0].action);
     };
     let set_slot = |slot, what| Command::ClusterSetSlot(HashSlot(slot), what);

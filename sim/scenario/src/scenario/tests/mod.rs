@@ -162,7 +162,7 @@ fn a_scenario_with_everything_is_resolved() {
     assert!(plan.groups[0].policy.readonly);
     assert_eq!(plan.groups[0].start, [Addr(0), Addr(1)]);
     assert_eq!(plan.clients(), 21);
-    let Action::Operator(NodeId(0), commands) = &plan.timeline[0].action else {
+    let TimelineAction::Operator(NodeId(0), commands) = &plan.timeline[0].action else {
         panic!("{:?}", plan.timeline[0]);
     };
     let failover = Command::Failover {
@@ -174,11 +174,11 @@ fn a_scenario_with_everything_is_resolved() {
     assert_eq!(commands[..], [failover, malformed]);
     assert!(matches!(
         plan.timeline[4].action,
-        Action::Paths(_, PathFault::Cut(Some(Direction::Backward)), _)
+        TimelineAction::Paths(_, PathFault::Cut(Some(Direction::Backward)), _)
     ));
     assert!(matches!(
         plan.faults.specs[1].action,
-        Action::Crash(NodeId(1), None)
+        TimelineAction::Crash(NodeId(1), None)
     ));
     assert_eq!(
         plan.faults.specs[0].lasts,

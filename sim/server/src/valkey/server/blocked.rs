@@ -6,7 +6,7 @@ use super::execute::deadline;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
     Addr, BlockedClients, CommandKind, ErrorKind, ErrorWording, Flags, InjectedDefect,
-    PostponedUnblock, ReplOp, Reply, RequestTag, UnblockReason, Value, WriteId, WriteResult,
+    PostponedUnblock, ReplOp, Reply, RequestTag, StoredValue, UnblockReason, WriteId, WriteResult,
 };
 
 /// A role change that may unblock clients.
@@ -140,7 +140,7 @@ impl Server {
                 self.unblock(slot, tag, Reply::Array(2), turn);
             }
             self.serve_module_calls(ready, turn);
-            if matches!(self.data.get(ready), Value::Stream(_)) {
+            if matches!(self.data.get(ready), StoredValue::Stream(_)) {
                 self.serve_stream(ready, turn);
             }
         }

@@ -8,7 +8,7 @@ use crate::valkey::pause::{PausePurpose, PausedActions};
 use crate::valkey::sentinel_messages::{EVENTS, HELLO};
 use crate::valkey::{
     Command, CommandKind, ErrorKind, ErrorWording, InjectedDefect, Message, MessageId, ReplOp,
-    Reply, RequestTag, ServerEvent, Value, WriteId, WriteResult,
+    Reply, RequestTag, ServerEvent, StoredValue, WriteId, WriteResult,
 };
 use rebound_engine::Duration;
 
@@ -143,7 +143,7 @@ impl Server {
             Command::XAdd(key, write) => self.write(slot, ReplOp::XAdd(key, write), turn),
             Command::FlushAll(write) => self.write(slot, ReplOp::FlushAll(write), turn),
             Command::PExpire(key, ms) => {
-                if self.read(key, turn) == Value::Absent {
+                if self.read(key, turn) == StoredValue::Absent {
                     return Reply::Int(0);
                 }
                 let at = milliseconds(turn.now).saturating_add(ms);
@@ -335,8 +335,11 @@ impl Server {
         match op {
             ReplOp::Set(..) => Reply::Ok,
             ReplOp::Incr(key, _) => match self.data.get(key) {
-                Value::Number(number) => Reply::Int(number),
-                Value::Absent | Value::Text(_) | Value::List(_) | Value::Stream(_) => Reply::Nil,
+                StoredValue::Number(number) => Reply::Int(number),
+                StoredValue::Absent
+                | StoredValue::Text(_)
+                | StoredValue::List(_)
+                | StoredValue::Stream(_) => Reply::Nil,
             },
             ReplOp::XAdd(key, write) => {
                 if !self.blocked.is_empty() {

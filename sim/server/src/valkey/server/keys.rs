@@ -1,7 +1,9 @@
 //! Key access for commands: expiry, `WATCH`, and read commands.
 
 use super::{ConnSlot, EventLoopTurn, Server};
-use crate::valkey::{Dataset, DroppedWrites, Encoding, ErrorKind, ReplOp, Reply, Value, WriteId};
+use crate::valkey::{
+    Dataset, DroppedWrites, Encoding, ErrorKind, ReplOp, Reply, StoredValue, WriteId,
+};
 use rebound_engine::Time;
 
 /// Converts a time to the milliseconds in which expiry times are stored. Saturates after 49 days.
@@ -29,7 +31,7 @@ impl Server {
         write: WriteId,
         turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
-        if self.read(key, turn) == Value::Absent {
+        if self.read(key, turn) == StoredValue::Absent {
             return Reply::Int(0);
         }
         self.write(slot, ReplOp::Del(key, write), turn)
@@ -70,10 +72,10 @@ impl Server {
 
     /// `lookupKey`: an expired key reads as absent, even if it cannot be deleted yet.
     #[inline]
-    pub(super) fn read(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Value {
+    pub(super) fn read(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> StoredValue {
         if self.data.is_expired(key, milliseconds(turn.now)) {
             self.expire(key);
-            return Value::Absent;
+            return StoredValue::Absent;
         }
         self.data.get(key)
     }
@@ -82,10 +84,10 @@ impl Server {
     #[inline]
     pub(super) fn get(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
-            Value::Absent => Reply::Nil,
-            Value::Text(write) => Reply::Value(write),
-            Value::Number(number) => Reply::Int(number),
-            Value::List(_) | Value::Stream(_) => Reply::Error(ErrorKind::WrongType),
+            StoredValue::Absent => Reply::Nil,
+            StoredValue::Text(write) => Reply::Value(write),
+            StoredValue::Number(number) => Reply::Int(number),
+            StoredValue::List(_) | StoredValue::Stream(_) => Reply::Error(ErrorKind::WrongType),
         }
     }
 
@@ -99,7 +101,7 @@ impl Server {
         let data = &self.data;
         let values = keys.map(|key| {
             if data.is_expired(key, now) {
-                Value::Absent
+                StoredValue::Absent
             } else {
                 data.get(key)
             }
@@ -110,9 +112,9 @@ impl Server {
     /// `XREAD STREAMS key 0`
     pub(super) fn xread(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
-            Value::Absent => Reply::Nil,
-            Value::Stream(_) => Reply::Array(1),
-            Value::Text(_) | Value::Number(_) | Value::List(_) => {
+            StoredValue::Absent => Reply::Nil,
+            StoredValue::Stream(_) => Reply::Array(1),
+            StoredValue::Text(_) | StoredValue::Number(_) | StoredValue::List(_) => {
                 Reply::Error(ErrorKind::WrongType)
             }
         }
@@ -122,19 +124,21 @@ impl Server {
     /// other types (`isHLLObjectOrReply`, hyperloglog.c).
     pub(super) fn pfcount(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
-            Value::Absent => Reply::Int(0),
-            Value::Text(_) | Value::Number(_) => Reply::Error(ErrorKind::NotHyperLogLog),
-            Value::List(_) | Value::Stream(_) => Reply::Error(ErrorKind::WrongType),
+            StoredValue::Absent => Reply::Int(0),
+            StoredValue::Text(_) | StoredValue::Number(_) => {
+                Reply::Error(ErrorKind::NotHyperLogLog)
+            }
+            StoredValue::List(_) | StoredValue::Stream(_) => Reply::Error(ErrorKind::WrongType),
         }
     }
 
     /// `OBJECT ENCODING`
     pub(super) fn object_encoding(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
-            Value::Absent => Reply::Nil,
-            Value::Text(_) | Value::Number(_) => Reply::Encoding(Encoding::Int),
-            Value::List(_) => Reply::Encoding(Encoding::ListPack),
-            Value::Stream(_) => Reply::Encoding(Encoding::Stream),
+            StoredValue::Absent => Reply::Nil,
+            StoredValue::Text(_) | StoredValue::Number(_) => Reply::Encoding(Encoding::Int),
+            StoredValue::List(_) => Reply::Encoding(Encoding::ListPack),
+            StoredValue::Stream(_) => Reply::Encoding(Encoding::Stream),
         }
     }
 

@@ -12,7 +12,7 @@ use super::{ClusterInfo, ConnSlot, EventLoopTurn, ReplicationInfo, Server};
 use crate::valkey::sentinel_messages::EVENTS;
 use crate::valkey::{
     Behaviour, Command, Config, ErrorKind, ExternalRequestId, Gate, GateVerdict, MessageId, NodeId,
-    ReplOp, Reply, Request, RequestTag, TopologyId, TopologyRange, Value, WriteId,
+    ReplOp, Reply, Request, RequestTag, StoredValue, TopologyId, TopologyRange, WriteId,
 };
 
 /// An implementation of the commands of real clients.
@@ -107,8 +107,11 @@ impl ModuleContext<'_, '_> {
     /// Returns the write that produced a key's value, unless the key is absent or has expired.
     pub fn read(&mut self, key: u32) -> Option<WriteId> {
         match self.server.read(key, self.turn) {
-            Value::Text(write) => Some(write),
-            Value::Absent | Value::Number(_) | Value::List(_) | Value::Stream(_) => None,
+            StoredValue::Text(write) => Some(write),
+            StoredValue::Absent
+            | StoredValue::Number(_)
+            | StoredValue::List(_)
+            | StoredValue::Stream(_) => None,
         }
     }
 

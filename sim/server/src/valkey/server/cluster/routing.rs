@@ -6,7 +6,7 @@ use crate::valkey::server::client::BlockingOperation;
 use crate::valkey::{
     ClusterHealth, Command, CommandKind, ConnSlot, ErrorKind, EventLoopTurn, Flags, Gate,
     GateVerdict, HashSlot, InjectedDefect, NodeId, Redirect, RedirectKind, Reply, Request,
-    RequestTag, Server, Value,
+    RequestTag, Server, StoredValue,
 };
 
 /// The node that serves a command.
@@ -108,8 +108,11 @@ impl Server {
                 }
                 if migrating.is_some() || importing {
                     match self.data.get(key) {
-                        Value::Absent => keys.missing = true,
-                        Value::Text(_) | Value::Number(_) | Value::List(_) | Value::Stream(_) => {
+                        StoredValue::Absent => keys.missing = true,
+                        StoredValue::Text(_)
+                        | StoredValue::Number(_)
+                        | StoredValue::List(_)
+                        | StoredValue::Stream(_) => {
                             keys.existing = true;
                         }
                     }
