@@ -1,7 +1,6 @@
 //! Wrappers that run the library's batch operations with a progress bar and Ctrl-C handling.
 
 use std::ops::ControlFlow;
-use std::sync::Arc;
 
 use indicatif::ProgressBar;
 use rebound_batch::check::{CheckError, CheckProgress, CheckResults};
@@ -13,7 +12,7 @@ use rebound_batch::{
     SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
-use rebound_sim::scenario::{Plan, escape};
+use rebound_sim::scenario::escape;
 use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;
@@ -29,14 +28,16 @@ const SEEDS_TEMPLATE: &str = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA
 /// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
 pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failure> {
     interrupts::enable_graceful_stop()?;
-    let mut observer = ProgressObserver::new(out, options.seeds.count(), SEEDS_TEMPLATE, &[]);
+    let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
+    let mut observer = ProgressObserver::new(bar, &show_seeds);
     Ok(rebound_batch::sweep(options, &mut observer)?)
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
 pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<SwarmResult, Failure> {
     interrupts::enable_graceful_stop()?;
-    let mut observer = ProgressObserver::new(out, options.seeds.count(), SEEDS_TEMPLATE, &[]);
+    let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
+    let mut observer = ProgressObserver::new(bar, &show_seeds);
     Ok(rebound_batch::swarm(options, &mut observer)?)
 }
 
@@ -48,21 +49,47 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<CompareResult, 
     let each = (options.behaviours.len() * options.plans.len()) as u64;
     let runs = options.seeds.count().saturating_mul(each);
     let template = "{bar:24} {human_pos}/{human_len} runs  {per_sec}  ETA {eta}  {msg}";
-    let mut observer = ProgressObserver::new(out, runs, template, &options.plans);
+    let show = |bar: &ProgressBar, progress: &CompareProgress| {
+        if let Some(plan) = options.plans.get(progress.scenario) {
+            bar.set_message(plan.name.clone());
+        }
+        (progress.resumed, progress.runs)
+    };
+    let mut observer = ProgressObserver::new(out.progress(runs, template), &show);
     Ok(rebound_batch::compare(options, &mut observer)?)
 }
 
 /// Minimises a run. The first Ctrl-C returns the smallest run so far.
 pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Failure> {
     interrupts::enable_graceful_stop()?;
-    let mut observer = ProgressObserver::new(out, 0, "{spinner} {pos} runs tried  {msg}", &[]);
+    let show = |bar: &ProgressBar, progress: &ShrinkProgress| {
+        bar.set_message(format!(
+            "smallest so far: {}, {}, {}",
+            count(progress.size.clients, "client"),
+            count(progress.size.steps, "step"),
+            count(progress.size.choices, "choice")
+        ));
+        (0, progress.trials)
+    };
+    let template = "{spinner} {pos} runs tried  {msg}";
+    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
     Ok(rebound_batch::shrink(options, &mut observer)?)
 }
 
 /// Runs the model checker. The first Ctrl-C returns the results so far.
 pub fn explore(options: &ExploreOptions, out: &Output) -> Result<ExploreReport, Failure> {
     interrupts::enable_graceful_stop()?;
-    let mut observer = ProgressObserver::new(out, 0, "{spinner} {human_pos} states  {msg}", &[]);
+    let show = |bar: &ProgressBar, progress: &ExploreProgress| {
+        bar.set_message(format!(
+            "{} deep, with {} of {} each",
+            progress.depth,
+            count(progress.bounds.clients.into(), "client"),
+            count(progress.bounds.commands.into(), "command")
+        ));
+        (0, progress.states)
+    };
+    let template = "{spinner} {human_pos} states  {msg}";
+    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
     Ok(rebound_explore::explore(options, &mut observer)?)
 }
 
@@ -70,7 +97,11 @@ pub fn explore(options: &ExploreOptions, out: &Output) -> Result<ExploreReport, 
 pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Failure> {
     interrupts::enable_graceful_stop()?;
     let template = "{bar:24} {human_pos}/{human_len} models tried  ETA {eta}";
-    let mut observer = ProgressObserver::new(out, 0, template, &[]);
+    let show = |bar: &ProgressBar, progress: &MutateProgress| {
+        bar.set_length(progress.of);
+        (0, progress.tried)
+    };
+    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
     Ok(rebound_batch::mutate(options, &mut observer)?)
 }
 
@@ -81,7 +112,15 @@ pub fn check(
     out: &Output,
 ) -> Result<CheckResults, CheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
-    let mut observer = ProgressObserver::new(out, 0, template, &[]);
+    let show = |bar: &ProgressBar, progress: &CheckProgress| {
+        bar.set_length(progress.of as u64);
+        for item in &progress.failed {
+            let scenario = escape(&item.scenario);
+            bar.println(format!("FAILED  {scenario} under {}", item.behaviour));
+        }
+        (0, progress.judged as u64)
+    };
+    let mut observer = ProgressObserver::new(out.progress(0, template), &show);
     match servers {
         Some(servers) => rebound_batch::check::check_real_servers(options, servers, &mut observer),
         None => rebound_batch::check(options, &mut observer),
@@ -89,29 +128,37 @@ pub fn check(
 }
 
 /// Drives a progress bar, and clears it on drop.
-struct ProgressObserver<'a> {
+struct ProgressObserver<'a, P> {
     bar: ProgressBar,
-    plans: &'a [Arc<Plan>],
+    /// Updates the bar's message and length. Returns the work resumed from a checkpoint, which is
+    /// excluded from the ETA, and the work done since.
+    show: &'a dyn Fn(&ProgressBar, &P) -> (u64, u64),
     started: bool,
 }
 
-impl ProgressObserver<'_> {
-    fn new<'a>(
-        out: &Output,
-        length: u64,
-        template: &str,
-        plans: &'a [Arc<Plan>],
-    ) -> ProgressObserver<'a> {
+impl<'a, P> ProgressObserver<'a, P> {
+    fn new(bar: ProgressBar, show: &'a dyn Fn(&ProgressBar, &P) -> (u64, u64)) -> Self {
         ProgressObserver {
-            bar: out.progress(length, template),
-            plans,
+            bar,
+            show,
             started: false,
         }
     }
+}
 
-    /// Moves the bar, and breaks after Ctrl-C. Work `resumed` from a checkpoint is excluded from
-    /// the ETA.
-    fn advance(&mut self, resumed: u64, done: u64) -> ControlFlow<()> {
+impl<P> Drop for ProgressObserver<'_, P> {
+    fn drop(&mut self) {
+        self.bar.finish_and_clear();
+        if !self.bar.is_hidden() {
+            title_bar::clear();
+        }
+    }
+}
+
+impl<P> ProgressListener<P> for ProgressObserver<'_, P> {
+    /// Moves the bar, and breaks after Ctrl-C.
+    fn progress(&mut self, progress: &P) -> ControlFlow<()> {
+        let (resumed, done) = (self.show)(&self.bar, progress);
         if let Some(length) = self.bar.length().filter(|length| *length > 0)
             && !self.bar.is_hidden()
         {
@@ -129,106 +176,22 @@ impl ProgressObserver<'_> {
             ControlFlow::Continue(())
         }
     }
-}
-
-impl Drop for ProgressObserver<'_> {
-    fn drop(&mut self) {
-        self.bar.finish_and_clear();
-        if !self.bar.is_hidden() {
-            title_bar::clear();
-        }
-    }
-}
-
-impl<P: ProgressBarState> ProgressListener<P> for ProgressObserver<'_> {
-    fn progress(&mut self, progress: &P) -> ControlFlow<()> {
-        progress.show(self)
-    }
 
     fn warn(&mut self, message: &str) {
         print_message(message);
     }
 }
 
-/// The progress of a batch operation, as a progress bar shows it.
-trait ProgressBarState {
-    /// Updates the bar, and breaks after Ctrl-C.
-    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()>;
-}
-
-impl ProgressBarState for SweepProgress {
-    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
-        if !observer.bar.is_hidden() {
-            let seconds = self.elapsed.as_secs_f64().max(1e-9);
-            let per_second = |n: u64| rate(n as f64 / seconds);
-            observer.bar.set_message(format!(
-                "{} seeds/s  {} events/s  {} flagged",
-                per_second(self.seeds),
-                per_second(self.events),
-                self.flagged
-            ));
-        }
-        observer.advance(self.resumed, self.seeds)
+fn show_seeds(bar: &ProgressBar, progress: &SweepProgress) -> (u64, u64) {
+    if !bar.is_hidden() {
+        let seconds = progress.elapsed.as_secs_f64().max(1e-9);
+        let per_second = |n: u64| rate(n as f64 / seconds);
+        bar.set_message(format!(
+            "{} seeds/s  {} events/s  {} flagged",
+            per_second(progress.seeds),
+            per_second(progress.events),
+            progress.flagged
+        ));
     }
-}
-
-impl ProgressBarState for ShrinkProgress {
-    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
-        if !observer.bar.is_hidden() {
-            let size = self.size;
-            observer.bar.set_message(format!(
-                "smallest so far: {}, {}, {}",
-                count(size.clients, "client"),
-                count(size.steps, "step"),
-                count(size.choices, "choice")
-            ));
-        }
-        observer.advance(0, self.trials)
-    }
-}
-
-impl ProgressBarState for ExploreProgress {
-    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
-        if !observer.bar.is_hidden() {
-            let bounds = self.bounds;
-            observer.bar.set_message(format!(
-                "{} deep, with {} of {} each",
-                self.depth,
-                count(bounds.clients.into(), "client"),
-                count(bounds.commands.into(), "command")
-            ));
-        }
-        observer.advance(0, self.states)
-    }
-}
-
-impl ProgressBarState for CompareProgress {
-    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
-        if !observer.bar.is_hidden()
-            && let Some(plan) = observer.plans.get(self.scenario)
-        {
-            observer.bar.set_message(plan.name.clone());
-        }
-        observer.advance(self.resumed, self.runs)
-    }
-}
-
-impl ProgressBarState for MutateProgress {
-    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
-        observer.bar.set_length(self.of);
-        observer.advance(0, self.tried)
-    }
-}
-
-impl ProgressBarState for CheckProgress {
-    fn show(&self, observer: &mut ProgressObserver<'_>) -> ControlFlow<()> {
-        observer.bar.set_length(self.of as u64);
-        for item in &self.failed {
-            let scenario = escape(&item.scenario);
-            observer
-                .bar
-                .println(format!("FAILED  {scenario} under {}", item.behaviour));
-        }
-        observer.advance(0, self.judged as u64)
-    }
+    (progress.resumed, progress.seeds)
 }

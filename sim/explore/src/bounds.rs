@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Upper bounds on clients and faults. Within them, every interleaving is explored.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Bounds")]
 pub struct ExplorationBounds {
@@ -18,17 +18,6 @@ pub struct ExplorationBounds {
     pub crashes: u8,
     /// The number of times that a timer may fire while a message is still in flight.
     pub waits: u8,
-}
-
-impl ExplorationBounds {
-    /// No clients and no faults: only the scenario's own steps.
-    pub(crate) const NOTHING: ExplorationBounds = ExplorationBounds {
-        clients: 0,
-        commands: 0,
-        losses: 0,
-        crashes: 0,
-        waits: 0,
-    };
 }
 
 /// The requested bounds. If `clients` or `commands` is `None`, increasing values are tried.

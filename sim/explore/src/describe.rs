@@ -121,10 +121,7 @@ impl UntimedScenario {
             index: 0,
             generation: 0,
         };
-        let event = match wire.queues[direction as usize]
-            .first()
-            .map(|item| item.what)
-        {
+        let event = match wire.peek(direction) {
             Some(InFlightPayload::Message(message)) => TcpEvent::Delivered {
                 conn,
                 from,

@@ -256,8 +256,7 @@ impl Exploration {
         if !state.broken.has(check) {
             return true;
         }
-        let mut known = ViolatedChecks::default();
-        known.add(check);
-        self.known.fetch_or(known.word(), Ordering::Relaxed) & known.word() != 0
+        let bit = ViolatedChecks::bit(check);
+        self.known.fetch_or(bit, Ordering::Relaxed) & bit != 0
     }
 }

@@ -1,5 +1,6 @@
 //! Breadth-first search over all interleavings.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, TcpListener};
 use std::ops::ControlFlow;
@@ -74,7 +75,11 @@ pub fn explore(
     options: &ExploreOptions,
     observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<ExploreReport, Error> {
-    let first = UntimedScenario::new(&options.plan, options.behaviour, ExplorationBounds::NOTHING);
+    let first = UntimedScenario::new(
+        &options.plan,
+        options.behaviour,
+        ExplorationBounds::default(),
+    );
     let first = first.map_err(Error::Input)?;
     let mut wanted: Vec<CheckId> = first.checks().collect();
     if let Some(check) = options.check {
@@ -83,7 +88,7 @@ pub fn explore(
         }
         wanted = vec![check];
     }
-    let mut found: Vec<(CheckId, Counterexample)> = Vec::new();
+    let mut found = BTreeMap::new();
     let mut last = None;
     for bounds in options.asked.sequence() {
         let scenario = match UntimedScenario::new(&options.plan, options.behaviour, bounds) {
@@ -92,7 +97,7 @@ pub fn explore(
             scenario => scenario.map_err(Error::Input)?,
         };
         let open: Vec<CheckId> = (wanted.iter().copied())
-            .filter(|check| found.iter().all(|(other, _)| other != check))
+            .filter(|check| !found.contains_key(check))
             .collect();
         if open.is_empty() {
             break;
@@ -112,10 +117,7 @@ pub fn explore(
     let last = last.ok_or(Error::Stopped)?;
     let of = |check: CheckId| CheckVerdict {
         check,
-        broken: found
-            .iter()
-            .find(|(other, _)| *other == check)
-            .map(|(_, order)| order.clone()),
+        broken: found.remove(&check),
     };
     Ok(ExploreReport {
         schema: ExploreReport::SCHEMA.to_owned(),
@@ -247,12 +249,8 @@ fn counterexample(
 /// Minimises the timed run of a counterexample.
 fn smallest(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
     let plan = parse(&scenario.to_string(), "explored.json")?;
-    let case = RunSpec {
-        behaviour: plan.behaviour,
-        plan: Arc::new(plan),
-        seed: 1,
-        schedule: None,
-    };
+    let behaviour = plan.behaviour;
+    let case = RunSpec::new(Arc::new(plan), behaviour, 1);
     let options = ShrinkOptions {
         case,
         check: Some(check),

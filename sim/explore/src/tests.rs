@@ -91,7 +91,7 @@ fn partial_order_reduction_preserves_violations() {
     let nothing = ExplorationBounds {
         clients: 1,
         commands: 1,
-        ..ExplorationBounds::NOTHING
+        ..ExplorationBounds::default()
     };
     let more = [
         ExplorationBounds {
@@ -170,7 +170,7 @@ fn too_many_writes_or_sequences_are_refused() {
         let bounds = ExplorationBounds {
             clients: 8,
             commands: 8,
-            ..ExplorationBounds::NOTHING
+            ..ExplorationBounds::default()
         };
         let behaviour = plan.behaviour;
         UntimedScenario::new(&Arc::new(plan), behaviour, bounds).err()

@@ -122,17 +122,6 @@ fn kind(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64)
     }
 }
 
-fn is_alike(one: InFlightPayload, other: InFlightPayload) -> bool {
-    match (one, other) {
-        (InFlightPayload::Message(one), InFlightPayload::Message(other)) => {
-            kind(one) == kind(other)
-        }
-        (InFlightPayload::End(_), InFlightPayload::End(_)) => true,
-        (InFlightPayload::Message(_), InFlightPayload::End(_))
-        | (InFlightPayload::End(_), InFlightPayload::Message(_)) => false,
-    }
-}
-
 /// A segment that must arrive at the time `at`.
 struct PlannedSegmentArrival {
     wire: u32,
@@ -238,7 +227,7 @@ impl<'t> TimedInterleaving<'t> {
         // The segments in flight, by connection and direction.
         let mut in_flight: BTreeMap<(u32, ConnectionDirection), VecDeque<PlannedSegmentArrival>> =
             BTreeMap::new();
-        let mut sent: Vec<(u32, ConnectionDirection, InFlightPayload)> = Vec::new();
+        let mut sent = Vec::new();
         let mut arrivals = Vec::new();
         let end = self.times.last().map_or(START_TIME, |last| *last) + LATE_ARRIVAL;
         let first = self
@@ -262,11 +251,13 @@ impl<'t> TimedInterleaving<'t> {
             match *events {
                 TransitionEvent::Made(..) => {}
                 TransitionEvent::Sent(wire, direction, what, first) => {
-                    let matching = |other: &&(u32, ConnectionDirection, InFlightPayload)| {
-                        (other.0, other.1) == (wire, direction) && is_alike(other.2, what)
+                    let message_kind = match what {
+                        InFlightPayload::Message(message) => Some(kind(message)),
+                        InFlightPayload::End(_) => None,
                     };
-                    let number = sent.iter().filter(matching).count();
-                    sent.push((wire, direction, what));
+                    let key = (wire, direction, message_kind);
+                    let number = sent.iter().filter(|other| **other == key).count();
+                    sent.push(key);
                     if first {
                         in_flight.entry((wire, direction)).or_default().push_back(
                             PlannedSegmentArrival {

@@ -132,9 +132,7 @@ impl StateTransition<'_> {
     fn is_awaited(&self, wire: &ExploredConnection, direction: ConnectionDirection) -> bool {
         match wire.opener {
             ConnectionOpener::Client(client, _) if direction == ConnectionDirection::Backward => {
-                let first = wire.queues[direction as usize]
-                    .first()
-                    .map(|item| item.what);
+                let first = wire.peek(direction);
                 let own = self.state.wires.iter().filter(|wire| {
                     matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client && wire.has[0])
                 });

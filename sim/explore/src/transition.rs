@@ -354,17 +354,17 @@ impl<'m> StateTransition<'m> {
         self.record_event(TransitionEvent::Sent(number, direction, what, first));
     }
 
+    /// Sends the end of the stream, in a segment of its own.
+    fn put_end(&mut self, wire: usize, direction: ConnectionDirection, how: CloseReason) {
+        self.put(wire, direction, InFlightPayload::End(how), true);
+    }
+
     /// Breaks a connection. Its data in flight is lost, and each end sees the reset in a step of
     /// its own.
     fn break_wire(&mut self, wire: usize) {
         for direction in [ConnectionDirection::Forward, ConnectionDirection::Backward] {
             self.state.wires[wire].direction(direction).clear();
-            self.put(
-                wire,
-                direction,
-                InFlightPayload::End(CloseReason::Reset),
-                true,
-            );
+            self.put_end(wire, direction, CloseReason::Reset);
         }
         self.state.wires[wire].cut = true;
     }
@@ -372,12 +372,7 @@ impl<'m> StateTransition<'m> {
     /// Closes the end that sends in direction `direction`.
     pub(crate) fn close(&mut self, wire: usize, direction: ConnectionDirection) {
         self.busy = true;
-        self.put(
-            wire,
-            direction,
-            InFlightPayload::End(CloseReason::Fin),
-            true,
-        );
+        self.put_end(wire, direction, CloseReason::Fin);
         self.state.wires[wire].leave(direction);
     }
 
@@ -476,7 +471,7 @@ impl<'m> StateTransition<'m> {
             ];
             for (direction, own) in ends {
                 if own && self.state.wires[index].has[direction as usize] {
-                    self.put(index, direction, InFlightPayload::End(how), true);
+                    self.put_end(index, direction, how);
                     self.state.wires[index].leave(direction);
                 }
             }

@@ -16,18 +16,13 @@ pub(crate) const CHECKS: [CheckId; 5] = [
 pub(crate) struct ViolatedChecks(u8);
 
 impl ViolatedChecks {
-    fn bit(check: CheckId) -> u8 {
+    pub(crate) fn bit(check: CheckId) -> u8 {
         let index = CHECKS.iter().position(|other| *other == check);
         index.map_or(0, |index| 1 << index)
     }
 
     pub(crate) fn add(&mut self, check: CheckId) {
         self.0 |= ViolatedChecks::bit(check);
-    }
-
-    /// Returns the set as bits, indexed like [`CHECKS`].
-    pub(crate) fn word(self) -> u8 {
-        self.0
     }
 
     pub(crate) fn has(self, check: CheckId) -> bool {

@@ -118,6 +118,11 @@ impl ExploredConnectionState {
         &mut self.queues[direction as usize]
     }
 
+    /// Returns the payload that arrives next in `direction`.
+    pub(crate) fn peek(&self, direction: ConnectionDirection) -> Option<InFlightPayload> {
+        Some(self.queues[direction as usize].first()?.what)
+    }
+
     /// Returns whether anything is in flight.
     pub(crate) fn is_busy(&self) -> bool {
         self.queues.iter().any(|direction| !direction.is_empty())
@@ -131,10 +136,7 @@ impl ExploredConnectionState {
     /// Returns whether the next delivery is part of a handshake, which affects only this
     /// connection.
     pub(crate) fn is_handshake_next(&self, direction: ConnectionDirection) -> bool {
-        let first = self.queues[direction as usize]
-            .first()
-            .map(|item| item.what);
-        match (first, self.opener) {
+        match (self.peek(direction), self.opener) {
             (Some(InFlightPayload::Message(Message::Request(request))), _) => {
                 is_handshake(request.command)
             }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rebound_batch::Error;
 use rebound_batch::check::{CheckError, CheckTask, CheckTaskResult, CheckTaskSubject};
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
@@ -21,7 +20,11 @@ pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
     ci_report.cases.extend(mistakes);
     let items = error.items.iter().map(|(item, judged)| match judged {
         Ok(judged) => case(item, judged),
-        Err(error) => broken(item, error),
+        Err(error) => CiCase {
+            status: CiCaseStatus::Broken,
+            found: error.to_string(),
+            ..pending(item)
+        },
     });
     ci_report.cases.extend(items);
 }
@@ -30,14 +33,6 @@ pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
 pub fn add(ci_report: &mut CiReport, items: &[(CheckTask, CheckTaskResult)]) {
     let cases = items.iter().map(|(item, judged)| case(item, judged));
     ci_report.cases.extend(cases);
-}
-
-fn broken(item: &CheckTask, error: &Error) -> CiCase {
-    CiCase {
-        status: CiCaseStatus::Broken,
-        found: error.to_string(),
-        ..pending(item)
-    }
 }
 
 fn case(item: &CheckTask, judged: &CheckTaskResult) -> CiCase {

@@ -82,7 +82,8 @@ impl FinishedSweep<'_> {
         let mut case = self.pending_case().for_check(check, found);
         if findings > 0 {
             if matches!(check, CheckId::Bounce | CheckId::StaleRedirect) {
-                case.details.extend(worst(self.report).map(worst_line));
+                case.details
+                    .extend(worst(self.report).map(|it| ("worst", it)));
             }
             case.reproducer = longest
                 .or(first)
@@ -110,7 +111,7 @@ impl FinishedSweep<'_> {
                 seeds_done(self.report, self.seeds),
                 verdicts(self.report)
             ),
-            details: (worst(self.report).map(worst_line).into_iter())
+            details: (worst(self.report).map(|it| ("worst", it)).into_iter())
                 .chain(failed_steps.map(|step| ("step", step_count(step))))
                 .collect(),
             reproducer: seed.and_then(|seed| self.reproducer(seed, CheckId::ALL.to_vec())),
@@ -136,8 +137,4 @@ impl FinishedSweep<'_> {
         );
         CiCase::pending(CiCaseSubject::Verdict, place, self.behaviour.name, seeds)
     }
-}
-
-fn worst_line(worst: String) -> (&'static str, String) {
-    ("worst", worst)
 }

@@ -21,6 +21,14 @@ pub fn centre(middle: usize, length: usize, from: usize, to: usize) -> usize {
     begin.min(to.saturating_sub(length)).max(from)
 }
 
+/// Returns `separator` and the time that the message took, or nothing if it did not arrive.
+pub fn delay(arrow: &Arrow, separator: &str) -> String {
+    match arrow.fate {
+        ArrowOutcome::Arrived(at) => format!("{separator} after {}", at.since(arrow.sent)),
+        ArrowOutcome::Lost | ArrowOutcome::UnderWay => String::new(),
+    }
+}
+
 /// Returns the label of an arrow that takes one row. It says if the message was slow, is lost or
 /// is still in flight.
 pub fn arrow_label(arrow: &Arrow) -> String {

@@ -2,6 +2,7 @@
 
 use rebound_view::diagram::{Arrow, ArrowOutcome, Diagram, DiagramRowContent, Row};
 
+use super::layout::delay;
 use crate::render::text::format::count;
 
 /// The longest text that GitHub renders, in characters (Mermaid's `maxTextSize`).
@@ -94,16 +95,9 @@ fn row_line(diagram: &Diagram, row: &Row) -> String {
         }
         DiagramRowContent::Arrives(arrow) => {
             let arrow = &diagram.arrows[*arrow];
-            let took = match arrow.fate {
-                ArrowOutcome::Arrived(at) => format!(", after {}", at.since(arrow.sent)),
-                ArrowOutcome::Lost | ArrowOutcome::UnderWay => String::new(),
-            };
+            let label = format!("{at} … {}{}", escape(&arrow.label), delay(arrow, ","));
             let line = if arrow.look.answers() { "-->>" } else { "->>" };
-            arrow_line(
-                arrow,
-                line,
-                &format!("{at} … {}{took}", escape(&arrow.label)),
-            )
+            arrow_line(arrow, line, &label)
         }
     }
 }

@@ -5,7 +5,7 @@ use rebound_view::diagram::{
     HostStatus, Note,
 };
 
-use super::layout::{arrow_label, wrap_label};
+use super::layout::{arrow_label, delay, wrap_label};
 use super::omitted_rows_note;
 use crate::render::html::{Markup, markup};
 use crate::render::text::format::count;
@@ -52,10 +52,18 @@ pub fn render(diagram: &Diagram) -> String {
         match &row.what {
             DiagramRowContent::Arrow(arrow) => layout.arrow(&diagram.arrows[*arrow], top, &mut svg),
             DiagramRowContent::Departs(arrow) => {
-                layout.departs(&diagram.arrows[*arrow], top, &mut svg)
+                let arrow = &diagram.arrows[*arrow];
+                let label = format!("{} …", arrow.label);
+                svg.group(&format!("{} {}", arrow.sent, arrow.detail), |svg| {
+                    layout.end_label(arrow, arrow.from, &label, top, svg);
+                });
             }
             DiagramRowContent::Arrives(arrow) => {
-                layout.arrives(&diagram.arrows[*arrow], top, &mut svg)
+                let arrow = &diagram.arrows[*arrow];
+                let label = format!("… {}{}", arrow.label, delay(arrow, ""));
+                svg.group(&arrow.detail, |svg| {
+                    layout.end_label(arrow, arrow.to, &label, top, svg);
+                });
             }
             DiagramRowContent::Note(note) => layout.note(note, top, &mut svg),
             DiagramRowContent::Fold(fold) => layout.fold(fold, top, &mut svg),
@@ -328,29 +336,6 @@ impl SvgLayout {
         });
     }
 
-    fn departs(&self, arrow: &Arrow, top: f64, svg: &mut SvgWriter) {
-        let text = format!("{} {}", arrow.sent, arrow.detail);
-        svg.group(&text, |svg| {
-            self.end_label(arrow, arrow.from, &format!("{} …", arrow.label), top, svg);
-        });
-    }
-
-    fn arrives(&self, arrow: &Arrow, top: f64, svg: &mut SvgWriter) {
-        let took = match arrow.fate {
-            ArrowOutcome::Arrived(at) => format!(" after {}", at.since(arrow.sent)),
-            ArrowOutcome::Lost | ArrowOutcome::UnderWay => String::new(),
-        };
-        svg.group(&arrow.detail, |svg| {
-            self.end_label(
-                arrow,
-                arrow.to,
-                &format!("… {}{took}", arrow.label),
-                top,
-                svg,
-            );
-        });
-    }
-
     /// Draws a label at one end of a multi-row arrow, on the side of its line.
     fn end_label(&self, arrow: &Arrow, end: usize, label: &str, top: f64, svg: &mut SvgWriter) {
         let rightwards = (arrow.to > arrow.from) == (end == arrow.from);
@@ -360,13 +345,9 @@ impl SvgLayout {
         } else {
             (at - 14.0 - text_width(label)).max(GUTTER)
         };
-        svg.clear(x, top + LINE_HEIGHT - 4.0, label);
-        svg.text(
-            &format!("t-{}", class(arrow.look)),
-            x,
-            top + LINE_HEIGHT - 4.0,
-            label,
-        );
+        let y = top + LINE_HEIGHT - 4.0;
+        svg.clear(x, y, label);
+        svg.text(&format!("t-{}", class(arrow.look)), x, y, label);
     }
 
     /// Draws a label centred on an arrow, clamped to the image.

@@ -14,21 +14,29 @@ use crate::render::text::format::{count, grouped};
 
 /// The state of the TUI.
 pub struct TuiApp<'a> {
-    recording: &'a Recording<'a>,
+    /// The recorded run.
+    pub recording: &'a Recording<'a>,
     cursor: RecordCursor,
-    followed: Option<ClientId>,
-    story: Vec<PositionedStoryLine>,
-    list_mode: RecordPaneMode,
+    /// The followed client, or `None` if the run has no clients.
+    pub followed: Option<ClientId>,
+    /// The condensed story of the followed client.
+    pub story: Vec<PositionedStoryLine>,
+    /// The mode of the record pane.
+    pub list_mode: RecordPaneMode,
     breakpoints: BreakpointList,
-    prompt: Option<Prompt>,
-    notice: Option<FooterMessage>,
+    /// The open prompt, if any.
+    pub prompt: Option<Prompt>,
+    /// The footer's message, if any.
+    pub notice: Option<FooterMessage>,
     needle: String,
-    first_node: usize,
+    /// The index of the first node in the node pane.
+    pub first_node: usize,
     /// The finding that was last jumped to.
     found: Option<usize>,
     /// The zoom level of the overview: the number of times that its span is halved.
     zoom_level: u32,
-    overlay: Option<TuiOverlay>,
+    /// The open overlay, if any.
+    pub overlay: Option<TuiOverlay>,
 }
 
 /// A full-screen view that covers the panes.
@@ -96,7 +104,7 @@ impl<'a> TuiApp<'a> {
     /// like the HTML report. Follows `client`, or else that finding's client.
     pub fn open_at_finding(recording: &'a Recording<'a>, client: Option<ClientId>) -> TuiApp<'a> {
         let worst = recording.worst(client);
-        let first = (recording.clients() > 0).then_some(ClientId(0));
+        let first = (recording.clients > 0).then_some(ClientId(0));
         let found = worst.and_then(|worst| recording.client_of(worst));
         let mut app = TuiApp::new(recording, client.or(found).or(first));
         match worst {
@@ -106,54 +114,14 @@ impl<'a> TuiApp<'a> {
         app
     }
 
-    /// Returns the recorded run.
-    pub fn recording(&self) -> &'a Recording<'a> {
-        self.recording
-    }
-
     /// Returns the cursor's position.
     pub fn position(&self) -> CursorPosition {
         self.cursor.position()
     }
 
-    /// Returns the followed client, or `None` if the run has no clients.
-    pub fn followed(&self) -> Option<ClientId> {
-        self.followed
-    }
-
-    /// Returns the condensed story of the followed client.
-    pub fn story(&self) -> &[PositionedStoryLine] {
-        &self.story
-    }
-
-    /// Returns the mode of the record pane.
-    pub fn list_mode(&self) -> RecordPaneMode {
-        self.list_mode
-    }
-
     /// Returns the breakpoints, oldest first.
     pub fn breakpoints(&self) -> &[TraceBreakpoint] {
         self.breakpoints.all()
-    }
-
-    /// Returns the open prompt, if any.
-    pub fn prompt(&self) -> Option<&Prompt> {
-        self.prompt.as_ref()
-    }
-
-    /// Returns the footer's message, if any.
-    pub fn notice(&self) -> Option<&FooterMessage> {
-        self.notice.as_ref()
-    }
-
-    /// Returns the index of the first node in the node pane.
-    pub fn first_node(&self) -> usize {
-        self.first_node
-    }
-
-    /// Returns the open overlay, if any.
-    pub fn overlay(&self) -> Option<TuiOverlay> {
-        self.overlay
     }
 
     /// Returns the index of the finding at the cursor. Among several, prefers the one last jumped
@@ -212,7 +180,7 @@ impl<'a> TuiApp<'a> {
             }
             KeyAction::NextFlagged => self.follow_flagged(),
             KeyAction::Scroll(SeekDirection::Forward) => {
-                let last = self.recording.names().nodes().saturating_sub(1);
+                let last = self.recording.names.nodes().saturating_sub(1);
                 self.first_node = (self.first_node + 1).min(last);
             }
             KeyAction::Scroll(SeekDirection::Back) => {
@@ -277,7 +245,7 @@ impl<'a> TuiApp<'a> {
             PromptState::More => {}
             PromptState::Dropped => self.prompt = None,
             PromptState::Done => {
-                let (question, answer) = (prompt.question(), prompt.answer().trim().to_owned());
+                let (question, answer) = (prompt.question, prompt.answer.trim().to_owned());
                 match self.answer(question, &answer) {
                     Ok(()) => self.prompt = None,
                     // The prompt stays open, so that the input can be corrected.
@@ -310,7 +278,7 @@ impl<'a> TuiApp<'a> {
     }
 
     fn answer(&mut self, question: PromptKind, answer: &str) -> Result<(), String> {
-        let names = self.recording.names();
+        let names = self.recording.names;
         match question {
             PromptKind::Breakpoint => {
                 let breakpoint = TraceBreakpoint::parse(answer, names)?;
@@ -448,7 +416,7 @@ impl<'a> TuiApp<'a> {
             None => self.show_error(format!("no breakpoint is hit {}", beyond(direction))),
             Some((position, breakpoint)) => {
                 self.cursor.go(position);
-                let words = breakpoint.words(self.recording.names());
+                let words = breakpoint.words(self.recording.names);
                 self.show_info(format!("breakpoint {words}"));
                 if let TraceBreakpoint::Client(client) = breakpoint {
                     self.follow(client);
@@ -479,7 +447,7 @@ impl<'a> TuiApp<'a> {
     }
 
     fn follow_flagged(&mut self) {
-        let findings = self.recording.report().findings.iter();
+        let findings = self.recording.report.findings.iter();
         let mut flagged: Vec<ClientId> = findings.filter_map(|it| it.client_id()).collect();
         flagged.sort_unstable();
         let next = flagged.iter().find(|client| Some(**client) > self.followed);

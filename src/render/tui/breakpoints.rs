@@ -135,10 +135,9 @@ impl TraceBreakpoint {
                 TraceBreakpoint::Failover(wanted),
                 Event::Node(node, ServerEvent::Failover { .. }),
             ) => of(wanted, node),
-            (TraceBreakpoint::Finding(wanted), _) => recording.findings_at(index).any(|finding| {
-                let check = finding.check;
-                wanted.is_none_or(|wanted| wanted == check)
-            }),
+            (TraceBreakpoint::Finding(wanted), _) => recording
+                .findings_at(index)
+                .any(|finding| wanted.is_none_or(|wanted| wanted == finding.check)),
             (TraceBreakpoint::Bounce, Event::Client(_, ClientEvent::Hop { bounce, .. })) => bounce,
             (TraceBreakpoint::Fault, Event::Fault { .. }) => true,
             (TraceBreakpoint::Time(time), _) => index == recording.at_time(time),

@@ -5,7 +5,7 @@ use rebound_sim::results::Finding;
 
 use super::app::TuiApp;
 use super::cursor::CursorPosition;
-use super::text::{Palette, SemanticTextStyle, StyledText};
+use super::text::{SemanticTextStyle, StyledText, scroll_to};
 use crate::render::text::format::{affected, count, grouped, instant};
 
 /// A finding's position in the recording.
@@ -20,13 +20,8 @@ pub struct LocatedFinding {
 }
 
 /// Renders the findings in time order, one line each. The `chosen` one is shown in full.
-pub fn rows(
-    app: &TuiApp<'_>,
-    chosen: Option<usize>,
-    width: usize,
-    palette: Palette,
-) -> Vec<Vec<Line<'static>>> {
-    let recording = app.recording();
+pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Line<'static>>> {
+    let recording = app.recording;
     let rows = recording.findings().iter().enumerate();
     let mut rows: Vec<_> = rows
         .map(|(number, found)| {
@@ -46,13 +41,13 @@ pub fn rows(
             if here {
                 StyledText::new(tone, what)
                     .with(SemanticTextStyle::Plain, format!(": {}", finding.why))
-                    .wrap(width, 2, palette)
+                    .wrap(width, 2)
             } else {
-                vec![StyledText::new(tone, what).truncate(width, palette)]
+                vec![StyledText::new(tone, what).truncate(width)]
             }
         })
         .collect();
-    let all: u64 = recording.report().findings_total.values().sum();
+    let all: u64 = recording.report.findings_total.values().sum();
     let listed = rows.len() as u64;
     if all > listed {
         let words = format!(
@@ -60,13 +55,13 @@ pub fn rows(
             count(all - listed, "more finding")
         );
         let text = StyledText::new(SemanticTextStyle::Faint, words);
-        rows.push(vec![text.truncate(width, palette)]);
+        rows.push(vec![text.truncate(width)]);
     }
     rows
 }
 
 /// Truncates a row to `room` lines, ending in an ellipsis.
-pub fn truncate_row(row: &mut Vec<Line<'static>>, room: usize, (width, palette): (usize, Palette)) {
+pub fn truncate_row(row: &mut Vec<Line<'static>>, room: usize, width: usize) {
     if room > 0 && row.len() > room {
         let rest: Vec<String> = row.drain(room - 1..).map(|line| line.to_string()).collect();
         let indent = if room > 1 { "  " } else { "" };
@@ -75,22 +70,13 @@ pub fn truncate_row(row: &mut Vec<Line<'static>>, room: usize, (width, palette):
             SemanticTextStyle::Plain,
             format!("{indent}{}", words.join(" ")),
         );
-        row.push(text.truncate(width, palette));
+        row.push(text.truncate(width));
     }
 }
 
 /// Returns at most `room` lines of `rows`, scrolled so that row `chosen` is near the middle.
-pub fn shown(
-    rows: Vec<Vec<Line<'static>>>,
-    chosen: usize,
-    room: usize,
-) -> impl Iterator<Item = Line<'static>> {
-    let above: usize = rows.iter().take(chosen).map(Vec::len).sum();
-    let own = rows.get(chosen).map_or(0, Vec::len);
-    let all: usize = rows.iter().map(Vec::len).sum();
-    let skip = above.saturating_sub(room.saturating_sub(own) / 2);
-    let skip = skip.min(all.saturating_sub(room));
-    rows.into_iter().flatten().skip(skip).take(room)
+pub fn shown(rows: Vec<Vec<Line<'static>>>, chosen: usize, room: usize) -> Vec<Line<'static>> {
+    scroll_to(rows, chosen, room, |spare| spare / 2)
 }
 
 /// Joins a finding's check, client and command.
@@ -101,7 +87,7 @@ fn name(finding: &Finding) -> String {
 
 /// Returns the pane's title, with the number of findings per check.
 pub fn title(app: &TuiApp<'_>) -> String {
-    let report = app.recording().report();
+    let report = &app.recording.report;
     if report.findings_total.is_empty() {
         return "Findings: none".to_owned();
     }

@@ -7,19 +7,19 @@ use super::app::TuiApp;
 use super::breakpoints::FORMS;
 use super::panes::MAX_LINES;
 use super::prompt::PromptKind;
-use super::text::{Palette, SemanticTextStyle, StyledText};
+use super::text::{SemanticTextStyle, StyledText};
 use crate::render::text::format::{count, grouped};
 
 /// Renders the footer.
-pub fn lines(app: &TuiApp<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
-    let mut lines = message_lines(app, width, palette);
-    lines.extend(status(app, width).wrap(width, 1, palette));
+pub fn lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
+    let mut lines = message_lines(app, width);
+    lines.extend(status(app, width).wrap(width, 1));
     lines
 }
 
-fn message_lines(app: &TuiApp<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
+fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
     let mut lines = Vec::new();
-    let notice = app.notice().map(|notice| {
+    let notice = app.notice.as_ref().map(|notice| {
         let tone = if notice.bad {
             SemanticTextStyle::Bad
         } else {
@@ -27,27 +27,27 @@ fn message_lines(app: &TuiApp<'_>, width: usize, palette: Palette) -> Vec<Line<'
         };
         StyledText::new(tone, notice.words.clone())
     });
-    if let Some(prompt) = app.prompt() {
-        let below = notice.unwrap_or_else(|| hint(app, prompt.question()));
-        lines.extend(below.wrap(width, 2, palette).into_iter().take(MAX_LINES));
+    if let Some(prompt) = app.prompt.as_ref() {
+        let below = notice.unwrap_or_else(|| hint(app, prompt.question));
+        lines.extend(below.wrap(width, 2).into_iter().take(MAX_LINES));
         // Scroll a long input so that its end stays visible.
-        let words = prompt.question().words();
+        let words = prompt.question.words();
         let room = width.saturating_sub(display_width(words) + 1);
-        let hidden = prompt.answer().chars().count().saturating_sub(room);
-        let answer: String = prompt.answer().chars().skip(hidden).collect();
+        let hidden = prompt.answer.chars().count().saturating_sub(room);
+        let answer: String = prompt.answer.chars().skip(hidden).collect();
         let text = StyledText::new(SemanticTextStyle::Strong, words)
             .with(SemanticTextStyle::Plain, answer)
             .with(SemanticTextStyle::Selected, " ");
-        lines.push(text.truncate(width, palette));
+        lines.push(text.truncate(width));
         return lines;
     }
     if let Some(notice) = notice {
-        lines.extend(notice.wrap(width, 2, palette).into_iter().take(MAX_LINES));
+        lines.extend(notice.wrap(width, 2).into_iter().take(MAX_LINES));
     } else if app.breakpoints().is_empty() {
         let keys = "← → step  n finding  b bounce  s story  ? help  q quit";
-        lines.push(StyledText::new(SemanticTextStyle::Faint, keys).truncate(width, palette));
+        lines.push(StyledText::new(SemanticTextStyle::Faint, keys).truncate(width));
     } else {
-        lines.push(breakpoints(app).truncate(width, palette));
+        lines.push(breakpoints(app).truncate(width));
     }
     lines
 }
@@ -66,7 +66,7 @@ fn hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
 }
 
 fn breakpoints(app: &TuiApp<'_>) -> StyledText {
-    let names = app.recording().names();
+    let names = app.recording.names;
     let each = app.breakpoints().iter().enumerate();
     let each: Vec<_> = each
         .map(|(n, point)| format!("{} {}", n + 1, point.words(names)))
@@ -79,8 +79,8 @@ fn breakpoints(app: &TuiApp<'_>) -> StyledText {
 
 /// Returns the status line: time, record, seed and verdict, plus as many details as fit.
 fn status(app: &TuiApp<'_>, width: usize) -> StyledText {
-    let recording = app.recording();
-    let report = recording.report();
+    let recording = app.recording;
+    let report = &recording.report;
     let at = app.now();
     let number = recording.before() + app.position().0 as u64;
     let last = recording.before() + recording.records().len() as u64;

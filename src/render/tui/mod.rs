@@ -55,7 +55,7 @@ pub fn open(
         TerminalInput::Signal(signal) => terminal::raise_signal(signal)?,
         TerminalInput::Key(_) | TerminalInput::Resized | TerminalInput::Nothing => {}
     }
-    Ok(recording.report().verdict.into())
+    Ok(recording.report.verdict.into())
 }
 
 /// Runs the event loop and then restores the terminal. Returns the input that ended the loop.
@@ -85,7 +85,7 @@ fn event_loop(app: &mut TuiApp<'_>, palette: Palette) -> Result<TerminalInput, F
 
 /// Dispatches a key to the prompt or to its binding.
 fn press(app: &mut TuiApp<'_>, key: ratatui::crossterm::event::KeyEvent) -> LoopControl {
-    if app.prompt().is_some() {
+    if app.prompt.is_some() {
         if let Some(edit) = keys::edit(key) {
             app.edit(edit);
         }

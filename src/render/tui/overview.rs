@@ -10,7 +10,7 @@ use rebound_sim::valkey::{FailoverState, NodeId};
 use rebound_view::{ChangedHost, RunState};
 use textwrap::core::display_width;
 
-use super::text::{Palette, SemanticTextStyle, StyledText};
+use super::text::{SemanticTextStyle, StyledText};
 
 const FINDING: &str = "!";
 
@@ -194,7 +194,7 @@ pub fn line(
     span: TimeSpan,
     findings: impl Iterator<Item = Time>,
     here: Time,
-    (width, palette): (usize, Palette),
+    width: usize,
 ) -> Line<'static> {
     let [from, until] = if width >= MIN_LABELLED_WIDTH {
         span.bounds().map(|bound| format!(" {bound} "))
@@ -259,8 +259,7 @@ pub fn line(
     for (mark, tone) in cells.cells {
         text.push(tone, mark);
     }
-    text.with(SemanticTextStyle::Faint, until)
-        .truncate(width, palette)
+    text.with(SemanticTextStyle::Faint, until).truncate(width)
 }
 
 /// Returns the legend as one line.

@@ -9,7 +9,7 @@ use rebound_view::{ChangedHost, NodeState, RunState};
 use textwrap::core::display_width;
 
 use super::app::TuiApp;
-use super::text::{Palette, SemanticTextStyle, StyledText};
+use super::text::{SemanticTextStyle, StyledText};
 use crate::render::text::format::{client_totals, count, grouped};
 use crate::render::text::table::TextAlign;
 
@@ -33,9 +33,8 @@ pub fn nodes(
     app: &TuiApp<'_>,
     now: &RunState,
     (detail, width): (NodeDetail, usize),
-    palette: Palette,
 ) -> Vec<Vec<Line<'static>>> {
-    let names = app.recording().names();
+    let names = app.recording.names;
     let all = (0..names.nodes() as u16).map(NodeId);
     let indent = all
         .clone()
@@ -51,13 +50,11 @@ pub fn nodes(
             TextAlign::Left.pad(&name, indent),
         );
         match detail {
-            NodeDetail::Whole => {
-                full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent, palette)
-            }
+            NodeDetail::Whole => full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent),
             NodeDetail::Brief if width >= ROOMY_WIDTH => {
-                vec![full_line(name, &state, true).truncate(width, palette)]
+                vec![full_line(name, &state, true).truncate(width)]
             }
-            NodeDetail::Brief => vec![brief_line(name, &state).truncate(width, palette)],
+            NodeDetail::Brief => vec![brief_line(name, &state).truncate(width)],
         }
     })
     .collect()
@@ -153,15 +150,10 @@ fn full_line(mut text: StyledText, state: &NodeState, roomy: bool) -> StyledText
 }
 
 /// Renders the followed client, and a one-line summary of the others.
-pub fn clients(
-    app: &TuiApp<'_>,
-    now: &RunState,
-    width: usize,
-    palette: Palette,
-) -> Vec<Line<'static>> {
-    let total = app.recording().clients();
+pub fn clients(app: &TuiApp<'_>, now: &RunState, width: usize) -> Vec<Line<'static>> {
+    let total = app.recording.clients;
     let mut lines = Vec::new();
-    if let Some(client) = app.followed() {
+    if let Some(client) = app.followed {
         let state = now.client_state(client);
         let changed = now.changed().contains(&ChangedHost::Client(client));
         let bounces = state.open.iter().any(|open| open.bounces > 0);
@@ -180,22 +172,22 @@ pub fn clients(
             SemanticTextStyle::Faint,
             format!("; {}", client_totals(&state)),
         );
-        let mut followed = text.wrap(width, 2, palette);
+        let mut followed = text.wrap(width, 2);
         followed.truncate(MAX_LINES);
         lines.extend(followed);
     }
     // Also show any other client that the current record changes.
     let others = (0..total).map(ClientId);
-    let others = others.filter(|client| Some(*client) != app.followed());
+    let others = others.filter(|client| Some(*client) != app.followed);
     for client in others.clone() {
         if now.changed().contains(&ChangedHost::Client(client)) {
             let state = now.client_state(client);
             let text = StyledText::new(SemanticTextStyle::Strong, format!("{}*  ", state.client))
                 .with(SemanticTextStyle::Plain, state.to_string());
-            lines.push(text.truncate(width, palette));
+            lines.push(text.truncate(width));
         }
     }
-    lines.push(others_text(now, others).truncate(width, palette));
+    lines.push(others_text(now, others).truncate(width));
     lines
 }
 

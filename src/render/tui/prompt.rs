@@ -31,8 +31,10 @@ const MAX_INPUT_CHARS: usize = 200;
 /// An open prompt and its input.
 #[derive(Clone, Debug)]
 pub struct Prompt {
-    question: PromptKind,
-    answer: String,
+    /// The prompt's purpose.
+    pub question: PromptKind,
+    /// The input so far.
+    pub answer: String,
 }
 
 /// The state of a prompt after an edit.
@@ -51,16 +53,6 @@ impl Prompt {
             question,
             answer: String::new(),
         }
-    }
-
-    /// Returns the prompt's purpose.
-    pub fn question(&self) -> PromptKind {
-        self.question
-    }
-
-    /// Returns the input so far.
-    pub fn answer(&self) -> &str {
-        &self.answer
     }
 
     /// Applies an edit.
@@ -95,10 +87,10 @@ mod tests {
             assert_eq!(prompt.edit(PromptEdit::Type(typed)), PromptState::More);
         }
         assert_eq!(prompt.edit(PromptEdit::Erase), PromptState::More);
-        assert_eq!(prompt.answer(), "2");
+        assert_eq!(prompt.answer, "2");
         assert_eq!(prompt.edit(PromptEdit::Type('\t')), PromptState::More);
         assert_eq!(prompt.edit(PromptEdit::Type('s')), PromptState::More);
-        assert_eq!(prompt.answer(), "2s");
+        assert_eq!(prompt.answer, "2s");
         assert_eq!(prompt.edit(PromptEdit::Enter), PromptState::Done);
         assert_eq!(prompt.edit(PromptEdit::Clear), PromptState::More);
         assert_eq!(prompt.edit(PromptEdit::Erase), PromptState::Dropped);
@@ -111,6 +103,6 @@ mod tests {
         for _ in 0..10_000 {
             prompt.edit(PromptEdit::Type('x'));
         }
-        assert_eq!(prompt.answer().len(), MAX_INPUT_CHARS);
+        assert_eq!(prompt.answer.len(), MAX_INPUT_CHARS);
     }
 }

@@ -38,9 +38,12 @@ pub struct RecordingWindow {
 
 /// The records of a run, or of a window of it.
 pub struct Recording<'a> {
-    names: DisplayNames<'a>,
-    clients: u32,
-    report: RunReport,
+    /// The names of the hosts.
+    pub names: DisplayNames<'a>,
+    /// The number of clients.
+    pub clients: u32,
+    /// The run's report.
+    pub report: RunReport,
     store: RecordStore,
     /// The findings, in time order.
     findings: Vec<LocatedFinding>,
@@ -108,21 +111,6 @@ impl<'a> Recording<'a> {
     #[must_use]
     pub fn with_marks(self, marks: Vec<StoryLine>) -> Recording<'a> {
         Recording { marks, ..self }
-    }
-
-    /// Returns the run's report.
-    pub fn report(&self) -> &RunReport {
-        &self.report
-    }
-
-    /// Returns the names of the hosts.
-    pub fn names(&self) -> DisplayNames<'a> {
-        self.names
-    }
-
-    /// Returns the number of clients.
-    pub fn clients(&self) -> u32 {
-        self.clients
     }
 
     /// Returns the start of the recorded window.
@@ -216,8 +204,10 @@ impl<'a> Recording<'a> {
 
     /// Returns the state of the run at `position`.
     pub fn run_at(&self, position: CursorPosition) -> RunState {
-        let (first, checkpoint) = self.checkpoint(position);
-        let mut run = checkpoint.clone();
+        // Starts from the latest checkpoint at or before `position`.
+        let number = (position.0 / self.store.interval).min(self.store.checkpoints.len() - 1);
+        let first = number * self.store.interval;
+        let mut run = self.store.checkpoints[number].clone();
         for record in &self.records()[first..position.0] {
             run.observe(record);
         }
@@ -342,16 +332,6 @@ impl<'a> Recording<'a> {
         let here = self.findings.iter();
         let here = here.filter(move |found| found.position == Some(position));
         here.map(|found| self.finding(found))
-    }
-
-    /// Returns the latest checkpoint at or before `position`, after the number of records before
-    /// it.
-    fn checkpoint(&self, position: CursorPosition) -> (usize, &RunState) {
-        let number = (position.0 / self.store.interval).min(self.store.checkpoints.len() - 1);
-        (
-            number * self.store.interval,
-            &self.store.checkpoints[number],
-        )
     }
 
     /// Returns the start and end index of the records at an instant.

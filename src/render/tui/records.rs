@@ -6,17 +6,17 @@ use rebound_view::StoryLine;
 use super::app::{RecordPaneMode, TuiApp};
 use super::cursor::CursorPosition;
 use super::panes::{MAX_LINES, ROOMY_WIDTH};
-use super::text::{Palette, SemanticTextStyle, StyledText};
+use super::text::{SemanticTextStyle, StyledText, scroll_to};
 use crate::render::text::format::instant;
 use crate::render::text::table::TextAlign;
 
 /// Returns the pane's title.
 pub fn title(app: &TuiApp<'_>) -> String {
-    match (app.list_mode(), app.followed()) {
+    match (app.list_mode, app.followed) {
         (RecordPaneMode::Everything, _) => "Records (• in the story)".to_owned(),
         (RecordPaneMode::Story, None) => "Story".to_owned(),
         (RecordPaneMode::Story, Some(client)) => {
-            format!("Story of {}", app.recording().names().client(client))
+            format!("Story of {}", app.recording.names.client(client))
         }
     }
 }
@@ -32,48 +32,34 @@ struct RecordRow {
 }
 
 /// Renders the pane.
-pub fn story(
-    app: &TuiApp<'_>,
-    width: usize,
-    height: usize,
-    palette: Palette,
-) -> Vec<Line<'static>> {
-    let (rows, here) = match app.list_mode() {
+pub fn story(app: &TuiApp<'_>, width: usize, height: usize) -> Vec<Line<'static>> {
+    let (rows, here) = match app.list_mode {
         RecordPaneMode::Everything => records_around(app, height),
         RecordPaneMode::Story => story_around(app, height),
     };
-    let lines: Vec<Vec<Line<'static>>> = rows
-        .iter()
-        .map(|row| row_lines(app, row, width, palette))
-        .collect();
+    let lines: Vec<Vec<Line<'static>>> =
+        rows.iter().map(|row| row_lines(app, row, width)).collect();
     if app.position() == CursorPosition(0) {
         let start = StyledText::new(
             SemanticTextStyle::Selected,
             "▶ before the first of these records",
         );
-        let mut all = vec![start.truncate(width, palette)];
+        let mut all = vec![start.truncate(width)];
         all.extend(lines.into_iter().flatten());
         all.truncate(height);
         return all;
     }
-    let above: usize = lines[..here].iter().map(Vec::len).sum();
-    let own = lines.get(here).map_or(0, Vec::len);
-    let all: Vec<_> = lines.into_iter().flatten().collect();
     // The cursor sits below the middle, because the past matters more than what follows.
-    let before = (height.saturating_sub(own)) * 2 / 3;
-    let skip = above
-        .saturating_sub(before)
-        .min(all.len().saturating_sub(height));
-    all.into_iter().skip(skip).take(height).collect()
+    scroll_to(lines, here, height, |spare| spare * 2 / 3)
 }
 
 fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
-    let recording = app.recording();
+    let recording = app.recording;
     let CursorPosition(now) = app.position();
     let from = now.saturating_sub(height + 1);
     let to = (now + height).min(recording.records().len());
     let lines = recording.lines(CursorPosition(from), CursorPosition(to));
-    let story = app.story();
+    let story = &app.story;
     let rows = lines.into_iter().enumerate().map(|(number, line)| {
         let position = CursorPosition(from + number + 1);
         let here = position == app.position();
@@ -99,7 +85,7 @@ fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
 }
 
 fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
-    let story = app.story();
+    let story = &app.story;
     let passed = story.partition_point(|line| line.position <= app.position());
     let from = passed.saturating_sub(height + 1);
     let to = (passed + height).min(story.len());
@@ -120,16 +106,11 @@ fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     (rows.collect(), (passed - from).saturating_sub(1))
 }
 
-fn row_lines(
-    app: &TuiApp<'_>,
-    row: &RecordRow,
-    width: usize,
-    palette: Palette,
-) -> Vec<Line<'static>> {
+fn row_lines(app: &TuiApp<'_>, row: &RecordRow, width: usize) -> Vec<Line<'static>> {
     let subject = if width < ROOMY_WIDTH {
         format!("{} ", row.line.who)
     } else {
-        let widest = app.recording().names().width();
+        let widest = app.recording.names.width();
         TextAlign::Left.pad(&row.line.who, widest) + "  "
     };
     let words = match (row.here, row.line.bounce, row.in_story) {
@@ -148,10 +129,10 @@ fn row_lines(
         .with(strong, subject)
         .with(words, row.line.words.clone());
     if row.here {
-        let mut lines = text.wrap(width, 2, palette);
+        let mut lines = text.wrap(width, 2);
         lines.truncate(MAX_LINES);
         lines
     } else {
-        vec![text.truncate(width, palette)]
+        vec![text.truncate(width)]
     }
 }

@@ -1,6 +1,7 @@
 //! Styled text that is wrapped or truncated to fit. Colour never carries information on its own.
 
-use ratatui::style::{Color, Modifier, Style};
+use ratatui::buffer::Buffer;
+use ratatui::style::{Color, Style};
 use ratatui::text::{Line, Span};
 use textwrap::core::display_width;
 
@@ -23,7 +24,7 @@ pub enum SemanticTextStyle {
     Selected,
 }
 
-/// The mapping from tones to terminal styles.
+/// The colours that the terminal may show.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Palette {
     /// `false` to use only bold, dim and reverse.
@@ -31,23 +32,24 @@ pub struct Palette {
 }
 
 impl Palette {
-    pub fn style(self, tone: SemanticTextStyle) -> Style {
-        let plain = Style::default();
-        let colour = |style: Style, colour| {
-            if self.coloured {
-                style.fg(colour)
-            } else {
-                style
-            }
-        };
-        match tone {
-            SemanticTextStyle::Plain => plain,
-            SemanticTextStyle::Strong => plain.add_modifier(Modifier::BOLD),
-            SemanticTextStyle::Good => colour(plain, Color::Green),
-            SemanticTextStyle::Bad => colour(plain.add_modifier(Modifier::BOLD), Color::Red),
-            SemanticTextStyle::Warning => colour(plain, Color::Yellow),
-            SemanticTextStyle::Faint => plain.add_modifier(Modifier::DIM),
-            SemanticTextStyle::Selected => plain.add_modifier(Modifier::REVERSED),
+    /// Removes the colours from a drawn screen, unless they are allowed.
+    pub fn apply(self, screen: &mut Buffer) {
+        if !self.coloured {
+            screen.set_style(screen.area, Color::Reset);
+        }
+    }
+}
+
+impl SemanticTextStyle {
+    fn style(self) -> Style {
+        match self {
+            SemanticTextStyle::Plain => Style::new(),
+            SemanticTextStyle::Strong => Style::new().bold(),
+            SemanticTextStyle::Good => Style::new().green(),
+            SemanticTextStyle::Bad => Style::new().bold().red(),
+            SemanticTextStyle::Warning => Style::new().yellow(),
+            SemanticTextStyle::Faint => Style::new().dim(),
+            SemanticTextStyle::Selected => Style::new().reversed(),
         }
     }
 }
@@ -74,7 +76,7 @@ impl StyledText {
     }
 
     /// Renders one line of at most `width` columns, truncated with `…`.
-    pub fn truncate(&self, width: usize, palette: Palette) -> Line<'static> {
+    pub fn truncate(&self, width: usize) -> Line<'static> {
         let whole: usize = self.0.iter().map(|(_, piece)| display_width(piece)).sum();
         let mut left = if whole > width {
             width.saturating_sub(1)
@@ -85,9 +87,9 @@ impl StyledText {
         for (tone, piece) in &self.0 {
             let (start, rest) = split(piece, left);
             left -= display_width(start);
-            spans.push(Span::styled(start.to_owned(), palette.style(*tone)));
+            spans.push(Span::styled(start.to_owned(), tone.style()));
             if !rest.is_empty() {
-                spans.push(Span::styled("…", palette.style(*tone)));
+                spans.push(Span::styled("…", tone.style()));
                 break;
             }
         }
@@ -95,7 +97,7 @@ impl StyledText {
     }
 
     /// Wraps the text at spaces, indenting every line but the first.
-    pub fn wrap(&self, width: usize, indent: usize, palette: Palette) -> Vec<Line<'static>> {
+    pub fn wrap(&self, width: usize, indent: usize) -> Vec<Line<'static>> {
         let indent = indent.min(width / 2);
         let mut lines: Vec<Vec<Span<'static>>> = vec![Vec::new()];
         let mut used = 0;
@@ -123,7 +125,7 @@ impl StyledText {
                         now
                     };
                     used += display_width(now);
-                    push(&mut lines, now, palette.style(*tone));
+                    push(&mut lines, now, tone.style());
                     if rest.is_empty() || now.is_empty() {
                         break;
                     }
@@ -133,6 +135,22 @@ impl StyledText {
         }
         lines.into_iter().map(Line::from).collect()
     }
+}
+
+/// Returns the `room` lines around the row `chosen`. Of the lines that this row leaves spare,
+/// `lead` says how many come before it.
+pub fn scroll_to(
+    rows: Vec<Vec<Line<'static>>>,
+    chosen: usize,
+    room: usize,
+    lead: fn(usize) -> usize,
+) -> Vec<Line<'static>> {
+    let above: usize = rows.iter().take(chosen).map(Vec::len).sum();
+    let own = rows.get(chosen).map_or(0, Vec::len);
+    let all: usize = rows.iter().map(Vec::len).sum();
+    let skip = above.saturating_sub(lead(room.saturating_sub(own)));
+    let skip = skip.min(all.saturating_sub(room));
+    rows.into_iter().flatten().skip(skip).take(room).collect()
 }
 
 fn push(lines: &mut [Vec<Span<'static>>], word: &str, style: Style) {
@@ -161,8 +179,6 @@ fn split(text: &str, room: usize) -> (&str, &str) {
 mod tests {
     use super::*;
 
-    const BARE: Palette = Palette { coloured: false };
-
     fn texts(lines: &[Line<'_>]) -> Vec<String> {
         lines.iter().map(ToString::to_string).collect()
     }
@@ -174,21 +190,18 @@ mod tests {
             .with(SemanticTextStyle::Plain, "replica of new, ")
             .with(SemanticTextStyle::Bad, "link down");
         assert_eq!(
-            texts(&text.wrap(16, 5, BARE)),
+            texts(&text.wrap(16, 5)),
             ["old  replica of ", "     new, link ", "     down"]
         );
-        assert_eq!(texts(&text.wrap(80, 5, BARE)).len(), 1);
+        assert_eq!(texts(&text.wrap(80, 5)).len(), 1);
     }
 
     #[test]
     fn a_long_word_is_broken_anywhere() {
         let text = StyledText::default().with(SemanticTextStyle::Plain, "abcdefghijkl xy");
-        assert_eq!(
-            texts(&text.wrap(5, 1, BARE)),
-            ["abcde", " fghi", " jkl ", " xy"]
-        );
+        assert_eq!(texts(&text.wrap(5, 1)), ["abcde", " fghi", " jkl ", " xy"]);
         for width in 1..6 {
-            for line in texts(&text.wrap(width, 2, BARE)) {
+            for line in texts(&text.wrap(width, 2)) {
                 assert!(display_width(&line) <= width, "{width}: {line:?}");
             }
         }
@@ -199,12 +212,12 @@ mod tests {
         let text = StyledText::default()
             .with(SemanticTextStyle::Plain, "ab")
             .with(SemanticTextStyle::Bad, "cdef");
-        assert_eq!(text.truncate(6, BARE).to_string(), "abcdef");
-        assert_eq!(text.truncate(5, BARE).to_string(), "abcd…");
-        assert_eq!(text.truncate(2, BARE).to_string(), "a…");
+        assert_eq!(text.truncate(6).to_string(), "abcdef");
+        assert_eq!(text.truncate(5).to_string(), "abcd…");
+        assert_eq!(text.truncate(2).to_string(), "a…");
         let wide = StyledText::default().with(SemanticTextStyle::Plain, "日本語");
-        assert_eq!(wide.truncate(5, BARE).to_string(), "日本…");
-        assert_eq!(wide.truncate(4, BARE).to_string(), "日…");
+        assert_eq!(wide.truncate(5).to_string(), "日本…");
+        assert_eq!(wide.truncate(4).to_string(), "日…");
     }
 
     #[test]
@@ -214,8 +227,11 @@ mod tests {
             SemanticTextStyle::Bad,
             SemanticTextStyle::Warning,
         ] {
-            assert_eq!(BARE.style(tone).fg, None);
-            assert!(Palette { coloured: true }.style(tone).fg.is_some());
+            let mut screen = Buffer::with_lines([StyledText::new(tone, "x").truncate(1)]);
+            Palette { coloured: true }.apply(&mut screen);
+            assert_ne!(screen[(0, 0)].fg, Color::Reset);
+            Palette { coloured: false }.apply(&mut screen);
+            assert_eq!(screen[(0, 0)].fg, Color::Reset);
         }
     }
 }

@@ -28,6 +28,12 @@ const HELP_KEY_WIDTH: usize = 8;
 
 /// Draws one frame.
 pub fn draw(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>) {
+    draw_in_colour(app, frame);
+    palette.apply(frame.buffer_mut());
+}
+
+/// Draws the screen, whatever colours the terminal allows.
+fn draw_in_colour(app: &TuiApp<'_>, frame: &mut Frame<'_>) {
     let area = frame.area();
     if area.width < MIN_SIZE.0 || area.height < MIN_SIZE.1 {
         let words = format!(
@@ -35,29 +41,25 @@ pub fn draw(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>) {
             area.width, area.height, MIN_SIZE.0, MIN_SIZE.1
         );
         let text = StyledText::new(SemanticTextStyle::Plain, words);
-        show(
-            frame,
-            area,
-            text.wrap(usize::from(area.width).max(1), 0, palette),
-        );
+        show(frame, area, text.wrap(usize::from(area.width).max(1), 0));
         return;
     }
-    match app.overlay() {
-        Some(TuiOverlay::Help(down)) => help(frame, area, down, palette),
-        Some(TuiOverlay::Findings(chosen)) => findings_overlay(app, chosen, palette, frame, area),
+    match app.overlay {
+        Some(TuiOverlay::Help(down)) => help(frame, area, down),
+        Some(TuiOverlay::Findings(chosen)) => findings_overlay(app, chosen, frame, area),
         None => {
-            let area = draw_overview(app, palette, frame, area);
-            draw_panes(app, palette, frame, area);
+            let area = draw_overview(app, frame, area);
+            draw_panes(app, frame, area);
         }
     }
 }
 
 /// Draws the overview if there is room, and returns the remaining area.
-fn draw_overview(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) -> Rect {
+fn draw_overview(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) -> Rect {
     if area.height < MIN_OVERVIEW_HEIGHT {
         return area;
     }
-    let recording = app.recording();
+    let recording = app.recording;
     let places = recording
         .findings()
         .iter()
@@ -71,10 +73,10 @@ fn draw_overview(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area
         span,
         findings,
         app.now(),
-        (width, palette),
+        width,
     )];
     if area.height >= MIN_LEGEND_HEIGHT {
-        lines.push(overview::legend().truncate(width, palette));
+        lines.push(overview::legend().truncate(width));
     }
     let height = lines.len() as u16;
     show(frame, Rect { height, ..area }, lines);
@@ -86,32 +88,26 @@ fn draw_overview(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area
 }
 
 /// Draws the overlay for choosing a finding.
-fn findings_overlay(
-    app: &TuiApp<'_>,
-    chosen: usize,
-    palette: Palette,
-    frame: &mut Frame<'_>,
-    area: Rect,
-) {
+fn findings_overlay(app: &TuiApp<'_>, chosen: usize, frame: &mut Frame<'_>, area: Rect) {
     let width = usize::from(area.width);
     let room = usize::from(area.height).saturating_sub(2);
-    let rows = findings::rows(app, Some(chosen), width, palette);
-    let mut lines = vec![rule(&findings::title(app), width, palette)];
+    let rows = findings::rows(app, Some(chosen), width);
+    let mut lines = vec![rule(&findings::title(app), width)];
     lines.extend(findings::shown(rows, chosen, room));
     lines.resize(room + 1, Line::default());
     let keys = "↓ ↑ choose, Enter goes there, Esc goes back";
-    lines.push(StyledText::new(SemanticTextStyle::Selected, keys).truncate(width, palette));
+    lines.push(StyledText::new(SemanticTextStyle::Selected, keys).truncate(width));
     show(frame, area, lines);
 }
 
-fn draw_panes(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) {
-    let now = app.recording().run_at(app.position());
+fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
+    let now = app.recording.run_at(app.position());
     let side = usize::from(layout::side(area));
-    let mut nodes = panes::nodes(app, &now, (NodeDetail::Whole, side), palette);
-    let clients = panes::clients(app, &now, side, palette);
-    let mut findings = findings::rows(app, app.found(), side, palette);
+    let mut nodes = panes::nodes(app, &now, (NodeDetail::Whole, side));
+    let clients = panes::clients(app, &now, side);
+    let mut findings = findings::rows(app, app.found(), side);
     let found = app.found().map_or(0, |found| findings[found].len());
-    let below = footer::lines(app, usize::from(area.width), palette);
+    let below = footer::lines(app, usize::from(area.width));
     let lines = |n: usize| u16::try_from(n).unwrap_or(u16::MAX);
     let arrange = |nodes: &[Vec<Line<'_>>]| {
         layout::arrange(
@@ -127,14 +123,14 @@ fn draw_panes(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area: R
     };
     let mut places = arrange(&nodes);
     if nodes.iter().map(Vec::len).sum::<usize>() > usize::from(places.nodes.height) {
-        nodes = panes::nodes(app, &now, (NodeDetail::Brief, side), palette);
+        nodes = panes::nodes(app, &now, (NodeDetail::Brief, side));
         places = arrange(&nodes);
     }
     let (width, height) = (
         usize::from(places.story.width),
         usize::from(places.story.height),
     );
-    let story = records::story(app, width, height, palette);
+    let story = records::story(app, width, height);
     if places.titled {
         for (pane, words) in [
             (places.nodes, "Nodes".to_owned()),
@@ -142,29 +138,24 @@ fn draw_panes(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>, area: R
             (places.story, records::title(app)),
             (places.findings, findings::title(app)),
         ] {
-            title(frame, pane, &words, palette);
+            title(frame, pane, &words);
         }
     }
-    let nodes = nodes_shown(nodes, app.first_node(), places.nodes, palette);
+    let nodes = nodes_shown(nodes, app.first_node, places.nodes);
     show(frame, places.nodes, nodes);
     show(frame, places.clients, clients);
     show(frame, places.story, story);
     let room = usize::from(places.findings.height);
     if let Some(found) = app.found() {
-        findings::truncate_row(&mut findings[found], room, (side, palette));
+        findings::truncate_row(&mut findings[found], room, side);
     }
     let findings = findings::shown(findings, app.near_finding(), room);
-    show(frame, places.findings, findings.collect());
+    show(frame, places.findings, findings);
     show(frame, places.footer, below);
 }
 
 /// Returns the lines of the nodes from `first` on. The last line counts the nodes that do not fit.
-fn nodes_shown(
-    nodes: Vec<Vec<Line<'static>>>,
-    first: usize,
-    pane: Rect,
-    palette: Palette,
-) -> Vec<Line<'static>> {
+fn nodes_shown(nodes: Vec<Vec<Line<'static>>>, first: usize, pane: Rect) -> Vec<Line<'static>> {
     let room = usize::from(pane.height);
     let all: usize = nodes.iter().map(Vec::len).sum();
     if all <= room {
@@ -187,32 +178,30 @@ fn nodes_shown(
     lines.truncate(room);
     if shown < count && lines.len() < room {
         let words = format!("… {} more: ] and [ show other nodes", count - shown);
-        lines.push(
-            StyledText::new(SemanticTextStyle::Warning, words).truncate(pane.width.into(), palette),
-        );
+        lines.push(StyledText::new(SemanticTextStyle::Warning, words).truncate(pane.width.into()));
     }
     lines
 }
 
-fn title(frame: &mut Frame<'_>, pane: Rect, words: &str, palette: Palette) {
+fn title(frame: &mut Frame<'_>, pane: Rect, words: &str) {
     let line = Rect {
         y: pane.y - 1,
         height: 1,
         ..pane
     };
-    show(frame, line, vec![rule(words, pane.width.into(), palette)]);
+    show(frame, line, vec![rule(words, pane.width.into())]);
 }
 
 /// Renders a horizontal rule with a title.
-fn rule(words: &str, width: usize, palette: Palette) -> Line<'static> {
+fn rule(words: &str, width: usize) -> Line<'static> {
     let rule = "─".repeat(width.saturating_sub(display_width(words) + 4));
     StyledText::new(SemanticTextStyle::Faint, "── ")
         .with(SemanticTextStyle::Strong, words)
         .with(SemanticTextStyle::Faint, format!(" {rule}"))
-        .truncate(width, palette)
+        .truncate(width)
 }
 
-fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
+fn help(frame: &mut Frame<'_>, area: Rect, down: usize) {
     let width = usize::from(area.width);
     let room = usize::from(area.height).saturating_sub(1);
     let keys = KEYS.iter().map(|(_, keys, _, what)| (*keys, *what));
@@ -236,7 +225,7 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
                 format!("{what:<0$}", HELP_ENTRY_WIDTH - HELP_KEY_WIDTH - 2),
             );
         }
-        text.truncate(width, palette)
+        text.truncate(width)
     };
     let more = if height > room {
         "↓ ↑ show more, Esc goes back"
@@ -245,7 +234,7 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
     };
     let skip = down.min(height.saturating_sub(room));
     let mut lines: Vec<_> = (skip..height).take(room).map(row).collect();
-    lines.push(StyledText::new(SemanticTextStyle::Selected, more).truncate(width, palette));
+    lines.push(StyledText::new(SemanticTextStyle::Selected, more).truncate(width));
     show(frame, area, lines);
 }
 

@@ -15,6 +15,7 @@ use super::tasks::{CheckTask, CheckTaskSubject};
 use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::pool::{Pool, ResultOrder};
+use crate::shrink::RandomChoiceSet;
 
 /// The most runs spent on reducing one schedule. A schedule that is still large is stored as it is.
 const MAX_TRIALS: usize = 200;
@@ -95,8 +96,7 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
     let names = schedule.choices.keys();
     let kinds: BTreeSet<String> = names.map(|name| name.what.clone()).collect();
     for kind in kinds {
-        let mut candidate = schedule.clone();
-        candidate.choices.retain(|name, _| name.what != kind);
+        let candidate = RandomChoiceSet::Kind(kind).without(&schedule);
         trials += 1;
         if reproduces(&candidate) {
             schedule = candidate;
@@ -107,11 +107,7 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
         width = width.div_ceil(2);
         let mut start = 0;
         while start < schedule.choices.len() && trials < MAX_TRIALS {
-            let choices = || schedule.choices.iter();
-            let retained = choices().take(start).chain(choices().skip(start + width));
-            let candidate = retained
-                .map(|(name, answer)| (name.clone(), *answer))
-                .collect();
+            let candidate = RandomChoiceSet::Indices(start..start + width).without(&schedule);
             trials += 1;
             if reproduces(&candidate) {
                 schedule = candidate;

@@ -1,6 +1,5 @@
 //! Discovery of check tasks: the entries of the regression file, then the scenarios' expectations.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -141,32 +140,6 @@ pub fn discover(
     }
 }
 
-/// The position of an entry in the regression file.
-struct RegressionEntryPosition<'a> {
-    file: &'a Path,
-    json: Option<&'a str>,
-    number: usize,
-}
-
-impl RegressionEntryPosition<'_> {
-    fn location(&self) -> FileLocation {
-        FileLocation::inside(self.file, self.json, &self.path())
-    }
-
-    fn path(&self) -> String {
-        format!("regressions[{}]", self.number)
-    }
-
-    /// Returns an error for `field`. It points at the regression file even if `why` concerns
-    /// another file, because the entry is what needs fixing.
-    fn field_error(&self, field: &str, why: impl fmt::Display) -> (FileLocation, Error) {
-        let path = format!("{}.{field}", self.path());
-        let location = FileLocation::inside(self.file, self.json, &path);
-        let error = Error::Input(format!("{location}: {path}: {why}"));
-        (location, error)
-    }
-}
-
 /// Returns a task for each regression entry. An error in one of the folder's own scenarios is
 /// attributed to that scenario.
 fn regression_tasks(
@@ -179,26 +152,30 @@ fn regression_tasks(
     let json = std::fs::read_to_string(&file).ok();
     let mut items = Vec::new();
     for (number, regression) in regressions.iter().enumerate() {
-        let entry = RegressionEntryPosition {
-            file: &file,
-            json: json.as_deref(),
-            number,
+        let entry = format!("regressions[{number}]");
+        // An error points at the regression file even if `why` concerns another file, because the
+        // entry is what needs fixing.
+        let field_error = |field: &str, why: String| {
+            let path = format!("{entry}.{field}");
+            let location = FileLocation::inside(&file, json.as_deref(), &path);
+            let error = Error::Input(format!("{location}: {path}: {why}"));
+            (location, error)
         };
         let path = folder.join(&regression.scenario);
         let plan = load_scenario(&path).map_err(|(location, error)| {
             if files.contains(&path) {
                 (location, error)
             } else {
-                entry.field_error("scenario", error)
+                field_error("scenario", error.to_string())
             }
         });
         let seed = regression.seed.parse().map_err(|_| {
             let found = quoted(&regression.seed);
             let why = format!("found {found}, expected a seed: a whole number from 0 to 2^64-1");
-            entry.field_error("seed", why)
+            field_error("seed", why)
         });
         let behaviour = behaviour_named(&regression.behaviour)
-            .map_err(|problem| entry.field_error("behaviour", problem));
+            .map_err(|problem| field_error("behaviour", problem));
         let (plan, seed, behaviour) = (
             problems.take(plan),
             problems.take(seed),
@@ -209,7 +186,7 @@ fn regression_tasks(
                 plan,
                 behaviour,
                 what: CheckTaskSubject::Seed(seed, regression.clone()),
-                location: entry.location(),
+                location: FileLocation::inside(&file, json.as_deref(), &entry),
             });
         }
     }

@@ -12,10 +12,12 @@ pub(super) const INTERVAL: Duration = Duration::millis(10);
 pub(super) struct PeakLoadTally {
     /// For each node, the window of its latest request and the number of requests in it.
     latest: Vec<(u64, u64)>,
-    busiest: u64,
+    /// The most requests that one node received in one window.
+    pub busiest: u64,
     /// The end of the window after the latest release, and the number of requests in it.
     release: Option<(Time, u64)>,
-    rush: u64,
+    /// The most requests that all nodes together received in the window after a release.
+    pub rush: u64,
 }
 
 impl PeakLoadTally {
@@ -44,16 +46,6 @@ impl PeakLoadTally {
     pub(super) fn released(&mut self, now: Time) {
         self.release = Some((now + INTERVAL, 0));
     }
-
-    /// Returns the most requests that one node received in one window.
-    pub(super) fn busiest(&self) -> u64 {
-        self.busiest
-    }
-
-    /// Returns the most requests that all nodes together received in the window after a release.
-    pub(super) fn rush(&self) -> u64 {
-        self.rush
-    }
 }
 
 #[cfg(test)]
@@ -68,7 +60,7 @@ mod tests {
             load.request(NodeId(1), at(ms));
         }
         load.request(NodeId(0), at(9));
-        assert_eq!((load.busiest(), load.rush()), (3, 0));
+        assert_eq!((load.busiest, load.rush), (3, 0));
     }
 
     #[test]
@@ -80,6 +72,6 @@ mod tests {
         load.request(NodeId(0), at(105));
         load.request(NodeId(1), at(114));
         load.request(NodeId(1), at(115));
-        assert_eq!(load.rush(), 2);
+        assert_eq!(load.rush, 2);
     }
 }

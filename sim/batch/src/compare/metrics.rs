@@ -226,8 +226,8 @@ impl MetricsSink {
             Metric::FullResyncs => report.resyncs.values().map(ResyncCounts::full).sum(),
             Metric::PartialResyncs => report.resyncs.values().map(|node| node.partial).sum(),
             Metric::Connections => report.connections_opened,
-            Metric::BusiestNode => self.load.busiest(),
-            Metric::Rush => self.load.rush(),
+            Metric::BusiestNode => self.load.busiest,
+            Metric::Rush => self.load.rush,
         };
         RunMetrics {
             values: Metric::ALL.map(value),

@@ -76,10 +76,8 @@ fn measure_run(
         let again = verifies.then(|| runner.run(seed, &mut NoTrace).trace_hash);
         (report, measures, again)
     })?;
-    check_trace(
-        seed,
-        &report.trace_hash,
-        again.as_ref().unwrap_or(&report.trace_hash),
-    )?;
+    if let Some(again) = again {
+        check_trace(seed, &report.trace_hash, &again)?;
+    }
     Ok((report, measures))
 }

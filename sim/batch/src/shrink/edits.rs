@@ -50,7 +50,7 @@ impl ShrinkEdit {
 
 /// A set of choices to reset to their defaults.
 #[derive(Clone, Debug)]
-pub(super) enum RandomChoiceSet {
+pub(crate) enum RandomChoiceSet {
     /// All choices of this kind.
     Kind(String),
     /// All choices about this subject.
@@ -165,14 +165,7 @@ pub(super) fn limits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 /// Returns `group` with a limit of `commands` commands per client.
 pub(super) fn limited(group: &Value, commands: u64) -> Value {
     let mut group = group.clone();
-    if let Some(group) = group.as_object_mut() {
-        let workload = group
-            .entry("workload")
-            .or_insert_with(|| Value::Object(Map::new()));
-        if let Some(workload) = workload.as_object_mut() {
-            workload.insert("commands".to_owned(), json!(commands));
-        }
-    }
+    group["workload"]["commands"] = json!(commands);
     group
 }
 

@@ -98,7 +98,7 @@ impl<'o> Shrinker<'o> {
         }
     }
 
-    /// Like [`Shrinker::first`], with an explicit size limit.
+    /// Keeps the first edit that reproduces the finding within `most`, and returns its index.
     pub(super) fn first_within(
         &mut self,
         edits: &[ShrinkEdit],
@@ -129,15 +129,17 @@ impl<'o> Shrinker<'o> {
         let mut results = ShrinkTrialCollector {
             found: None,
             rejected: Vec::new(),
-            trials: self.trials,
             cost: self.cost,
             until: self.until,
-            progress: self.progress(),
+            progress: ShrinkProgress {
+                trials: self.trials,
+                size: size::of(&self.best, &self.report),
+            },
             observer: &mut *self.observer,
             ended: false,
         };
         Pool::new(self.threads, ResultOrder::OfJobs).run(edits, || (), try_one, &mut results)?;
-        (self.trials, self.cost) = (results.trials, results.cost);
+        (self.trials, self.cost) = (results.progress.trials, results.cost);
         if let Ok(known) = self.rejected.get_mut() {
             known.extend(results.rejected);
         }
@@ -152,13 +154,6 @@ impl<'o> Shrinker<'o> {
             Ok(None)
         }
     }
-
-    fn progress(&self) -> ShrinkProgress {
-        ShrinkProgress {
-            trials: self.trials,
-            size: size::of(&self.best, &self.report),
-        }
-    }
 }
 
 /// Collects trials in the order of their edits, so that the result is independent of the number of
@@ -166,7 +161,6 @@ impl<'o> Shrinker<'o> {
 struct ShrinkTrialCollector<'a> {
     found: Option<(usize, ShrinkCandidate, Box<RunReport>)>,
     rejected: Vec<u128>,
-    trials: u64,
     cost: u64,
     until: Option<Instant>,
     progress: ShrinkProgress,
@@ -185,7 +179,7 @@ impl JobResultCollector<(ShrinkCandidate, Option<u128>, ShrinkTrialResult)>
         if self.found.is_some() || self.ended {
             return;
         }
-        self.trials += u64::from(trial.cost > 0);
+        self.progress.trials += u64::from(trial.cost > 0);
         self.cost += trial.cost;
         match trial.shown {
             Some(shown) => self.found = Some((index, candidate, shown)),
@@ -195,7 +189,6 @@ impl JobResultCollector<(ShrinkCandidate, Option<u128>, ShrinkTrialResult)>
     }
 
     fn tick(&mut self) -> ControlFlow<()> {
-        self.progress.trials = self.trials;
         let late = self.until.is_some_and(|until| Instant::now() >= until);
         if late || self.observer.progress(&self.progress).is_break() {
             self.ended = true;

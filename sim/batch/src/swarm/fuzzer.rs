@@ -58,7 +58,7 @@ pub(crate) struct Fuzzer {
     /// The remaining seeds.
     seeds: Range<u64>,
     done: usize,
-    coverage: Coverage,
+    pub(super) coverage: Coverage,
     corpus: Corpus,
     found: BTreeSet<FindingSignature>,
 }
@@ -185,9 +185,5 @@ impl Fuzzer {
         self.corpus
             .add(&executed.trial, &executed.visited.route, is_new);
         is_new
-    }
-
-    pub(super) fn coverage(&self) -> &Coverage {
-        &self.coverage
     }
 }

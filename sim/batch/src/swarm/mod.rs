@@ -193,7 +193,7 @@ impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
             schema: SwarmReport::SCHEMA.to_owned(),
             budget: options.budget,
             sweep: self.tally.report(of),
-            coverage: fuzzer.coverage().report(&domain, self.without_new),
+            coverage: fuzzer.coverage.report(&domain, self.without_new),
             finds: finds.report(options, fuzzer),
         }
     }

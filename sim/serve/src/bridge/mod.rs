@@ -11,6 +11,7 @@ mod replies;
 pub(crate) use replay::{RecordedSession, ReplayFrontend};
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::CloseReason;
@@ -110,8 +111,8 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
 
     /// Runs the first pass, in which nothing is known about the clients' commands.
     pub(crate) fn run(config: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
-        let mut bridge =
-            RealClientBridge::new(config, const { &ReconstructedCommands::NONE }, frontend);
+        static EMPTY: LazyLock<ReconstructedCommands> = LazyLock::new(Default::default);
+        let mut bridge = RealClientBridge::new(config, &EMPTY, frontend);
         let mut runner = ScenarioRunner::new(RecordedSession::empty_plan(config), config.behaviour);
         runner.run_with_external(config.seed, &mut bridge, sink);
         bridge
@@ -124,6 +125,11 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
 
     fn is_full(&self) -> bool {
         self.size + self.transcript.store.size() > self.config.memory_limit()
+    }
+
+    /// Adds an effect on behalf of the client that owns `conn`.
+    fn emit(&self, conn: u32, effect: Effect, effects: &mut Effects) {
+        effects.push((self.reconstruction.owner(conn), effect));
     }
 
     /// Starts a new moment, and emits the client events reconstructed for it.
@@ -148,10 +154,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
             unanswered: [].into(),
         });
         self.size += 2 * size_of::<WireConnection>();
-        effects.push((
-            self.reconstruction.owner(conn),
-            Effect::Dial(ConnSlot(conn), address),
-        ));
+        self.emit(conn, Effect::Dial(ConnSlot(conn), address), effects);
     }
 
     /// Records and forwards a client's request. Returns `None` if the connection is closing.
@@ -221,10 +224,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
             command: Command::Module(exchange.kind, call),
         };
         let conn = exchange.connection;
-        effects.push((
-            self.reconstruction.owner(conn),
-            Effect::Send(ConnSlot(conn), request),
-        ));
+        self.emit(conn, Effect::Send(ConnSlot(conn), request), effects);
     }
 
     fn close(&mut self, conn: u32, by: ConnectionCloseCause, effects: &mut Effects) {
@@ -234,11 +234,9 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
             return;
         }
         connection.closed = Some((transcript.latest, by));
-        effects.push((
-            self.reconstruction.owner(conn),
-            Effect::Close(ConnSlot(conn)),
-        ));
-        for call in std::mem::take(&mut connection.unanswered) {
+        let unanswered = std::mem::take(&mut connection.unanswered);
+        self.emit(conn, Effect::Close(ConnSlot(conn)), effects);
+        for call in unanswered {
             self.awaited -= usize::from(self.is_awaited(call));
             self.take_prepared(call);
         }

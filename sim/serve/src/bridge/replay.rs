@@ -68,7 +68,7 @@ impl RecordedSession {
             file: String::new(),
             config: config.clone(),
             steps: Vec::new(),
-            reconstruction: ReconstructedCommands::NONE,
+            reconstruction: ReconstructedCommands::default(),
             summaries: Vec::new(),
             channels: BTreeMap::new(),
             cut_short: None,

@@ -23,7 +23,7 @@ pub(super) struct KeyOperation {
 
 /// The operations of a session. Their keys and writes are renumbered without gaps, the writes in
 /// order of issue. All other writes are numbered after them.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct KeyOperations {
     operations: BTreeMap<ExternalRequestId, KeyOperation>,
     /// The servers' ID of each operation's write.
@@ -44,13 +44,6 @@ struct SimpleCommand<'a> {
 }
 
 impl KeyOperations {
-    pub(super) const EMPTY: KeyOperations = KeyOperations {
-        operations: BTreeMap::new(),
-        stored: Vec::new(),
-        keys: Vec::new(),
-        left_out: 0,
-    };
-
     pub(super) fn of(transcript: &SessionTranscript, commands: &[LogicalCommand]) -> KeyOperations {
         let simple = commands.iter().filter_map(|command| {
             let call = command.last().calls[0];
@@ -72,7 +65,7 @@ impl KeyOperations {
         simple.retain(|it| !left_out.contains(&it.key));
         let mut history = KeyOperations {
             left_out: left_out.len(),
-            ..KeyOperations::EMPTY
+            ..KeyOperations::default()
         };
         let writing = simple
             .iter()

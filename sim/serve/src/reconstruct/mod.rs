@@ -25,7 +25,9 @@ use crate::step::SessionEndReason;
 use crate::transcript::{BridgeInputEvent, SessionTranscript, SubscriptionEvent};
 
 /// The clients and commands inferred from a transcript.
-#[derive(Debug)]
+///
+/// The default is for the first pass: all connections belong to one client, which has no commands.
+#[derive(Debug, Default)]
 pub(crate) struct ReconstructedCommands {
     pub guests: Vec<ExternalClient>,
     pub history: KeyOperations,
@@ -50,18 +52,6 @@ pub(crate) struct RepeatedWrite {
 }
 
 impl ReconstructedCommands {
-    /// The value for the first pass: all connections belong to one client, which has no commands.
-    pub(crate) const NONE: ReconstructedCommands = ReconstructedCommands {
-        guests: Vec::new(),
-        history: KeyOperations::EMPTY,
-        owners: Vec::new(),
-        tags: BTreeMap::new(),
-        events: Vec::new(),
-        repeats: BTreeMap::new(),
-        departures: Vec::new(),
-        digest: None,
-    };
-
     pub(crate) fn of(transcript: &SessionTranscript, digest: String) -> ReconstructedCommands {
         let attempts = attempts::attempts(transcript);
         let commands = resends::commands(transcript, &attempts);
@@ -92,7 +82,7 @@ impl ReconstructedCommands {
             owners,
             departures,
             digest: Some(digest),
-            ..ReconstructedCommands::NONE
+            ..ReconstructedCommands::default()
         };
         let mut own: BTreeMap<ClientId, Vec<&LogicalCommand>> = BTreeMap::new();
         for command in &commands {

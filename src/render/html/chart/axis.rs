@@ -89,6 +89,11 @@ pub fn draw_x_ticks(svg: &mut Svg, y: f64, right: f64, ticks: &[(f64, String)]) 
     }
 }
 
+/// Draws the name of the horizontal axis at `y`, below the ticks at its right end.
+pub fn draw_x_name(svg: &mut Svg, y: f64, right: f64, name: &str) {
+    svg.text("axis-name", (right, y + 36.0), TextAnchor::End, name);
+}
+
 /// Returns about `wanted` ticks for a time axis from zero at `left` to `end_ns` at `right`.
 pub fn time_ticks(end_ns: f64, wanted: usize, left: f64, right: f64) -> Vec<(f64, String)> {
     let x = |tick: f64| left + tick / end_ns * (right - left);

@@ -80,12 +80,7 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
     let wanted = if width == ChartWidth::Wide { 8 } else { 4 };
     let ticks = axis::time_ticks(whole, wanted, left, right);
     axis::draw_x_ticks(&mut svg, floor, right, &ticks);
-    svg.text(
-        "axis-name",
-        (right, floor + 36.0),
-        TextAnchor::End,
-        "virtual time",
-    );
+    axis::draw_x_name(&mut svg, floor, right, "virtual time");
     svg.text(
         "axis-name",
         (0.0, floor + 54.0),

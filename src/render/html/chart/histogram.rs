@@ -65,12 +65,7 @@ pub fn histogram(width: ChartWidth, axes: HistogramAxes<'_>, series: &[BinSeries
         svg.text("label", (LEFT - 6.0, y + 4.0), TextAnchor::End, &label);
     }
     svg.text("axis-name", (0.0, 12.0), TextAnchor::Start, axes.y_label);
-    svg.text(
-        "axis-name",
-        (right, floor + 36.0),
-        TextAnchor::End,
-        axes.x_label,
-    );
+    axis::draw_x_name(&mut svg, floor, right, axes.x_label);
     svg.line("axis", (LEFT, floor), (right, floor));
 
     let above = || all().filter(|column| column.from > 0);

@@ -168,7 +168,7 @@ fn a_window_starts_with_the_preceding_state() {
         part.lines(CursorPosition(0), CursorPosition(5)),
         whole.lines(CursorPosition(before), CursorPosition(before + 5))
     );
-    assert_eq!(part.report(), whole.report());
+    assert_eq!(part.report, whole.report);
 }
 
 #[test]
@@ -275,7 +275,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     let client = case.names().client_named("arrivals/1").expect("a client");
     let first = hits("client arrivals/1");
     assert!(recording.concerns(&first, client));
-    assert_eq!(app.followed(), Some(client));
+    assert_eq!(app.followed, Some(client));
     assert!(
         recording
             .records()
@@ -341,9 +341,9 @@ fn times_words_and_the_story_are_found_both_ways() {
     assert_eq!(app.position(), bounce);
     keys(&mut app, "/no such words<Enter>");
     assert_eq!(app.position(), bounce);
-    assert!(app.notice().is_some_and(|notice| notice.bad));
+    assert!(app.notice.as_ref().is_some_and(|notice| notice.bad));
     keys(&mut app, "<Esc>s");
-    assert_eq!(app.list_mode(), RecordPaneMode::Story);
+    assert_eq!(app.list_mode, RecordPaneMode::Story);
     assert_eq!(keys(&mut app, "?q"), LoopControl::Continue);
     assert_eq!(keys(&mut app, "q"), LoopControl::Quit);
 }
@@ -441,7 +441,7 @@ fn the_middle_of_the_failover_is_seen_on_every_terminal() {
     assert_shows(&first, &["or story line"]);
     assert_shows(&last, &["fault begins, ends"]);
     keys(&mut app, "<Esc>");
-    assert_eq!(app.overlay(), None);
+    assert_eq!(app.overlay, None);
 }
 
 #[test]
@@ -453,7 +453,7 @@ fn every_size_and_position_can_be_drawn() {
     ] {
         let case = case(scenario);
         let recording = Recording::with_limit(&case, until(3_000), 20_000).expect("no panic");
-        let client = (recording.clients() > 0).then_some(ClientId(0));
+        let client = (recording.clients > 0).then_some(ClientId(0));
         let mut app = TuiApp::new(&recording, client);
         for step in [
             "<Home>",
@@ -489,7 +489,7 @@ fn many_nodes_are_scrolled() {
     let recording = Recording::with_limit(&case, until(3_000), 20_000).expect("no panic");
     let mut app = TuiApp::new(&recording, Some(ClientId(0)));
     keys(&mut app, "<End>");
-    let names = recording.names();
+    let names = recording.names;
     let first = names.node(rebound_sim::valkey::NodeId(0));
     let last = names.node(rebound_sim::valkey::NodeId(names.nodes() as u16 - 1));
     let shows = |text: &str, name: &str| text.lines().take(5).any(|line| line.starts_with(name));

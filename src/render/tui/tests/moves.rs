@@ -7,14 +7,14 @@ use crate::render::tui::app::TuiOverlay;
 
 /// Returns the record just before the cursor.
 fn record(app: &TuiApp<'_>) -> Record {
-    let record = app.recording().record_at(app.position());
+    let record = app.recording.record_at(app.position());
     *record.expect("a record")
 }
 
 /// Returns the check, client and time of the finding at the cursor.
 fn found(app: &TuiApp<'_>) -> (CheckId, String, String) {
-    let found = app.recording().findings()[app.found().expect("a finding")];
-    let finding = app.recording().finding(&found);
+    let found = app.recording.findings()[app.found().expect("a finding")];
+    let finding = app.recording.finding(&found);
     let client = finding.client.clone().unwrap_or_default();
     (finding.check, client, Time(finding.shows_at()).to_string())
 }
@@ -31,12 +31,12 @@ fn a_run_opens_at_its_worst_finding() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
     let app = TuiApp::open_at_finding(&recording, None);
-    let worst = recording.report().worst_first()[0];
+    let worst = recording.report.worst_first()[0];
     assert_eq!(worst.check, CheckId::Bounce);
     assert_eq!(record(&app).at, Time(worst.shows_at()));
-    let client = app.followed().expect("a client");
+    let client = app.followed.expect("a client");
     assert_eq!(
-        Some(recording.names().client(client)),
+        Some(recording.names.client(client)),
         worst.client,
         "whom it is about is followed"
     );
@@ -54,7 +54,7 @@ fn a_run_opens_at_its_worst_finding() {
     // With `--client`, the TUI opens at that client's finding.
     let client = case.names().client_named("arrivals/8").expect("a client");
     let app = TuiApp::open_at_finding(&recording, Some(client));
-    assert_eq!(app.followed(), Some(client));
+    assert_eq!(app.followed, Some(client));
     assert_eq!(found(&app).1, "arrivals/8");
 }
 
@@ -81,13 +81,13 @@ fn a_run_without_findings_opens_where_the_operator_acts() {
 fn findings_are_visited_in_order() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let total: u64 = recording.report().findings_total.values().sum();
+    let total: u64 = recording.report.findings_total.values().sum();
     assert_eq!(recording.findings().len() as u64, total, "all are listed");
     let mut app = TuiApp::new(&recording, None);
     let mut met = Vec::new();
     loop {
         keys(&mut app, "n");
-        if app.notice().is_some_and(|notice| notice.bad) {
+        if app.notice.as_ref().is_some_and(|notice| notice.bad) {
             break;
         }
         met.push(found(&app));
@@ -120,7 +120,7 @@ fn a_finding_is_chosen_from_the_list() {
     let mut app = TuiApp::open_at_finding(&recording, None);
     let here = app.position();
     keys(&mut app, "<Enter>");
-    assert_eq!(app.overlay(), Some(TuiOverlay::Findings(0)));
+    assert_eq!(app.overlay, Some(TuiOverlay::Findings(0)));
     keys(&mut app, "jjjjjj");
     let text = screen(&app, 60, 15);
     assert_shows(
@@ -135,15 +135,15 @@ fn a_finding_is_chosen_from_the_list() {
     let end = why.split(' ').next_back().expect("a word");
     assert_shows(&text, &[end]);
     keys(&mut app, "<Esc>");
-    assert_eq!((app.overlay(), app.position()), (None, here));
+    assert_eq!((app.overlay, app.position()), (None, here));
     keys(&mut app, "<Enter><End>");
     let last = recording.findings().len() - 1;
-    assert_eq!(app.overlay(), Some(TuiOverlay::Findings(last)));
+    assert_eq!(app.overlay, Some(TuiOverlay::Findings(last)));
     let text = screen(&app, 60, 15);
     let row = text.lines().position(|line| line.starts_with('▶'));
     assert!(row.is_some_and(|row| row > 5), "it scrolls: {text}");
     keys(&mut app, "<Enter>");
-    assert_eq!((app.overlay(), app.found()), (None, Some(last)));
+    assert_eq!((app.overlay, app.found()), (None, Some(last)));
     assert_eq!(Some(app.position()), recording.findings()[last].position);
 }
 
@@ -210,7 +210,7 @@ fn steps_follow_the_list_mode() {
     keys(&mut app, "H<Left>");
     assert_eq!(app.position(), CursorPosition(100));
     keys(&mut app, "<Home>s<Right>");
-    let mut told: Vec<CursorPosition> = app.story().iter().map(|told| told.position).collect();
+    let mut told: Vec<CursorPosition> = app.story.iter().map(|told| told.position).collect();
     told.dedup();
     assert_eq!(app.position(), told[0]);
     keys(&mut app, "L");
