@@ -1,38 +1,41 @@
 //! The RESP2 codec: encodes commands and decodes replies.
 
+use std::fmt::Write;
+
 use crate::reply::Resp;
 use redis_protocol::resp2::decode::decode;
 use redis_protocol::resp2::types::OwnedFrame;
 
-/// A command as bytes.
+/// Encodes a command.
 pub fn encode(words: &[impl AsRef<str>]) -> Vec<u8> {
-    let mut bytes = format!("*{}\r\n", words.len()).into_bytes();
+    const TYPICAL_BYTES: usize = 64;
+    let mut text = String::with_capacity(TYPICAL_BYTES);
+    // Writing to a `String` cannot fail.
+    let _ = write!(text, "*{}\r\n", words.len());
     for word in words.iter().map(AsRef::as_ref) {
-        bytes.extend(format!("${}\r\n", word.len()).into_bytes());
-        bytes.extend(word.as_bytes());
-        bytes.extend(b"\r\n");
+        let _ = write!(text, "${}\r\n{word}\r\n", word.len());
     }
-    bytes
+    text.into_bytes()
 }
 
-/// Takes bytes in and gives whole replies, or whole requests, out.
+/// An incremental decoder of replies or requests.
 #[derive(Debug, Default)]
 pub struct RespDecoder {
     buffer: Vec<u8>,
 }
 
 impl RespDecoder {
-    /// Takes bytes in.
+    /// Appends received bytes.
     pub fn push(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// The next whole one, if it is all there.
+    /// Returns the next frame, if all of it has arrived.
     ///
     /// # Errors
-    /// If it is not RESP2; a sentence that says what was found.
+    /// If the bytes are not RESP2. The message quotes them.
     pub fn next_frame(&mut self) -> Result<Option<Resp>, String> {
-        // A server that prepares a snapshot sends empty lines to be heard of.
+        // A server that prepares a snapshot sends newlines to keep the link alive.
         while self.buffer.first().is_some_and(|byte| *byte == b'\n') {
             self.buffer.remove(0);
         }

@@ -1,11 +1,13 @@
 //! The memory layout and constants that the simulator and the guest share.
 //!
-//! A guest thread stores a system call in [`SharedMemoryLayout`], wakes the simulator and sleeps until it gets
-//! the result. Two caches reduce a turn of the event loop to one such round trip: `epoll_wait`
-//! returns copies of the readable data, and socket writes collect in a journal.
+//! A guest thread stores a system call in [`SharedMemoryLayout`], wakes the simulator and sleeps
+//! until it gets the result. Two caches reduce a turn of the event loop to one such round trip:
+//! `epoll_wait` returns copies of the readable data, and calls that cannot fail collect in a
+//! journal.
 
 use core::cell::UnsafeCell;
-use core::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering::Relaxed};
+use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use core::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64};
 
 /// The maximum number of live threads in a server and its children.
 pub const MAX_THREADS: usize = 64;
@@ -21,6 +23,11 @@ pub const EPOLL_EVENT_BYTES: usize = 12;
 pub const DATA_DIRECTORY: &str = "/data";
 /// Set in the length of a journal entry that records a read.
 pub const JOURNAL_READ: u32 = 1 << 31;
+/// Set in the length of a journal entry that records `EPOLL_CTL_MOD` on
+/// [`SharedMemoryLayout::epoll`]. Its bytes are the `struct epoll_event`.
+pub const JOURNAL_EPOLL: u32 = 1 << 30;
+/// The flags `EPOLLONESHOT` and `EPOLLET`, which the simulator does not implement.
+pub const UNSUPPORTED_EPOLL_FLAGS: u32 = 3 << 30;
 /// The result that makes the guest repeat a call after it has handled a signal.
 pub const RESTART: i64 = i64::MIN;
 
@@ -52,6 +59,41 @@ pub mod request {
     pub const EXHAUSTED: u64 = 1_009;
     /// A thread's start routine has returned. Does not return.
     pub const THREAD_RETURNED: u64 = 1_010;
+}
+
+/// A futex on which one thread waits for its turn to run.
+///
+/// The woken thread often preempts the one that woke it, and finishes before that one sleeps. The
+/// futex therefore records whether anyone sleeps, which saves the system call that wakes nobody.
+#[repr(C)]
+pub struct HandOffFutex(AtomicU32);
+
+impl HandOffFutex {
+    const GRANTED: u32 = 1;
+    /// The value to pass to `FUTEX_WAIT`.
+    pub const SLEEPING: u32 = 2;
+
+    /// Returns the word to pass to the `futex` system call.
+    pub fn word(&self) -> &AtomicU32 {
+        &self.0
+    }
+
+    /// Lets the waiting thread run. Returns whether the caller must also wake it.
+    #[must_use]
+    pub fn grant(&self) -> bool {
+        self.0.swap(Self::GRANTED, Release) == Self::SLEEPING
+    }
+
+    /// Consumes a grant. If there is none, returns `false`, and the caller must sleep and retry.
+    #[must_use]
+    pub fn try_take(&self) -> bool {
+        let granted = self.0.swap(Self::SLEEPING, Acquire) == Self::GRANTED;
+        if granted {
+            // No other grant can come before this thread hands control back.
+            self.0.store(0, Relaxed);
+        }
+        granted
+    }
 }
 
 /// An append-only byte buffer in shared memory.
@@ -120,16 +162,19 @@ pub struct SharedDescriptorState {
     pub drained: AtomicBool,
     /// True if the send buffer has room for a full journal.
     pub writable: AtomicBool,
+    /// The first eight bytes of the peer's `struct sockaddr_in`, or 0 unless the descriptor is a
+    /// connected socket.
+    pub peer: AtomicU64,
 }
 
 /// The memory that one server, its children and the simulator share. All zeros is a valid value.
 #[repr(C)]
 #[non_exhaustive]
 pub struct SharedMemoryLayout {
-    /// A futex: 1 when a call is waiting for the simulator.
-    pub to_simulator: AtomicU32,
-    /// One futex per thread slot: 1 when that thread may run.
-    pub to_thread: [AtomicU32; MAX_THREADS],
+    /// Granted when a call is waiting for the simulator.
+    pub to_simulator: HandOffFutex,
+    /// Granted, by thread slot, when that thread may run.
+    pub to_thread: [HandOffFutex; MAX_THREADS],
     /// The slot of the running thread.
     pub thread: AtomicU32,
     /// The virtual ID of the running process.
@@ -152,11 +197,14 @@ pub struct SharedMemoryLayout {
     pub watch_files: AtomicBool,
     /// The cached state of each descriptor.
     pub descriptors: [SharedDescriptorState; MAX_FDS],
+    /// The descriptor of the server's last `epoll_wait`, or 0 if it has none that is open.
+    pub epoll: AtomicU32,
     /// The result of `epoll_wait`.
     pub events: SharedByteBuffer<{ EPOLL_EVENT_BYTES * 4_096 }>,
     /// Copies of the data that sockets have ready. The next call invalidates them.
     pub read_ahead: SharedByteBuffer<{ 1 << 20 }>,
-    /// The reads and writes since the last call. Each entry is a descriptor and a length, both
-    /// `u32`, followed by the bytes unless the length has [`JOURNAL_READ`] set.
+    /// The calls that the guest has served since the last one that it forwarded. Each entry is a
+    /// descriptor and a length, both `u32`, followed by the bytes unless the length has
+    /// [`JOURNAL_READ`] set.
     pub journal: SharedByteBuffer<JOURNAL_BYTES>,
 }

@@ -156,9 +156,10 @@ pub(super) struct File {
 #[derive(Debug)]
 pub(crate) struct OpenFileTable {
     address: Ipv4Addr,
-    open: BTreeMap<FileId, File>,
+    /// Every file that the machine has had, indexed by its ID minus `first_id`.
+    files: Vec<Option<Box<File>>>,
     listeners: BTreeMap<u16, FileId>,
-    next_id: FileId,
+    first_id: FileId,
     /// Files whose cached state in the channel may be out of date.
     pub(super) changed: Vec<FileId>,
     /// The socket that epoll reports before all others.
@@ -171,9 +172,9 @@ impl OpenFileTable {
     pub(crate) fn new(address: Ipv4Addr, first_id: FileId) -> OpenFileTable {
         OpenFileTable {
             address,
-            open: BTreeMap::new(),
+            files: Vec::new(),
             listeners: BTreeMap::new(),
-            next_id: first_id,
+            first_id,
             changed: Vec::new(),
             first: None,
             output: Vec::new(),
@@ -182,12 +183,24 @@ impl OpenFileTable {
 
     /// Returns the first ID that has not been used.
     pub(crate) fn next_id(&self) -> FileId {
-        self.next_id
+        FileId(self.first_id.0 + self.files.len() as u32)
+    }
+
+    fn index(&self, id: FileId) -> usize {
+        id.0.wrapping_sub(self.first_id.0) as usize
+    }
+
+    fn open(&self, id: FileId) -> Option<&File> {
+        self.files.get(self.index(id))?.as_deref()
+    }
+
+    fn open_mut(&mut self, id: FileId) -> Option<&mut File> {
+        let index = self.index(id);
+        self.files.get_mut(index)?.as_deref_mut()
     }
 
     pub(super) fn create(&mut self, kind: FileKind) -> FileId {
-        let id = self.next_id;
-        self.next_id.0 += 1;
+        let id = self.next_id();
         let file = File {
             kind,
             references: 1,
@@ -198,31 +211,31 @@ impl OpenFileTable {
             server_fd: None,
             watchers: Vec::new(),
         };
-        self.open.insert(id, file);
+        self.files.push(Some(Box::new(file)));
         id
     }
 
     /// Returns a file that a descriptor refers to.
     pub(super) fn get(&mut self, id: FileId) -> &mut File {
-        self.open.get_mut(&id).expect("a descriptor keeps it open")
+        self.open_mut(id).expect("a descriptor keeps it open")
     }
 
     pub(super) fn stream(&self, id: FileId) -> Option<&ByteStream> {
-        let FileKind::Stream(stream) = &self.open.get(&id)?.kind else {
+        let FileKind::Stream(stream) = &self.open(id)?.kind else {
             return None;
         };
         Some(stream)
     }
 
     fn epoll(&self, id: FileId) -> Option<&Epoll> {
-        let FileKind::Epoll(epoll) = &self.open.get(&id)?.kind else {
+        let FileKind::Epoll(epoll) = &self.open(id)?.kind else {
             return None;
         };
         Some(epoll)
     }
 
     fn epoll_mut(&mut self, id: FileId) -> Option<&mut Epoll> {
-        let FileKind::Epoll(epoll) = &mut self.open.get_mut(&id)?.kind else {
+        let FileKind::Epoll(epoll) = &mut self.open_mut(id)?.kind else {
             return None;
         };
         Some(epoll)
@@ -230,7 +243,7 @@ impl OpenFileTable {
 
     /// Changes a stream, if it is still open, and tells the epoll instances that watch it.
     fn update<T>(&mut self, id: FileId, change: impl FnOnce(&mut ByteStream) -> T) -> Option<T> {
-        let FileKind::Stream(stream) = &mut self.open.get_mut(&id)?.kind else {
+        let FileKind::Stream(stream) = &mut self.open_mut(id)?.kind else {
             return None;
         };
         let result = change(stream);
@@ -239,7 +252,9 @@ impl OpenFileTable {
     }
 
     pub(super) fn notify(&mut self, id: FileId) {
-        self.changed.push(id);
+        if self.changed.last() != Some(&id) {
+            self.changed.push(id);
+        }
         for index in 0..self.get(id).watchers.len() {
             let (epoll, fd) = self.get(id).watchers[index];
             if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll)
@@ -253,7 +268,7 @@ impl OpenFileTable {
 
     /// Returns which of `events` a file is ready for. Errors and hang-ups always count.
     pub(super) fn poll(&self, id: FileId, events: u32) -> u32 {
-        let ready = match self.open.get(&id).map(|file| &file.kind) {
+        let ready = match self.open(id).map(|file| &file.kind) {
             Some(FileKind::Stream(stream)) => stream.readiness(),
             Some(FileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
             Some(FileKind::Random) => READABLE,
@@ -266,17 +281,25 @@ impl OpenFileTable {
 
     /// Returns the server's descriptor for a file, and whether writes to it may be journaled.
     pub(super) fn write_permit(&self, id: FileId) -> Option<(usize, bool)> {
-        let fd = self.open.get(&id)?.server_fd?;
+        let fd = self.open(id)?.server_fd?;
         let permitted = self.stream(id).is_some_and(|stream| {
             !stream.connecting && !stream.is_over() && stream.room() >= JOURNAL_BYTES
         });
         Some((fd, permitted))
     }
 
+    /// Returns the peer of a connected socket.
+    pub(super) fn peer(&self, id: FileId) -> Option<SocketAddrV4> {
+        let stream = self.stream(id)?;
+        stream
+            .peer
+            .filter(|_| !stream.connecting && stream.error.is_none())
+    }
+
     /// Returns whether a read would fail with `EAGAIN` once the available bytes are gone.
     pub(super) fn would_drain(&self, id: FileId) -> bool {
         let ends = |stream: &ByteStream| stream.split.is_none() && !stream.is_over();
-        self.stream(id).is_some_and(ends) && self.open[&id].nonblocking
+        self.stream(id).is_some_and(ends) && self.open(id).is_some_and(|file| file.nonblocking)
     }
 
     /// Sets or removes what `epoll` watches `fd` for.
@@ -450,7 +473,8 @@ impl OpenFileTable {
         for (epoll, fd) in file.watchers.clone() {
             self.watch(epoll, fd, id, None);
         }
-        let file = self.open.remove(&id).expect("it was open");
+        let index = self.index(id);
+        let file = self.files[index].take().expect("it was open");
         match file.kind {
             FileKind::Stream(stream) => match stream.pipe {
                 Some(other) => self.finish(other),
@@ -472,7 +496,7 @@ impl OpenFileTable {
     pub(crate) fn incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
         let listener = *self.listeners.get(&port)?;
         let id = self.create(FileKind::Stream(ByteStream {
-            peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id))),
+            peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id()))),
             ..ByteStream::default()
         }));
         let local = &mut self.get(id).local;

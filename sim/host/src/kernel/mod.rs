@@ -1,11 +1,12 @@
 //! The simulated kernel under one server process and its children.
 //!
-//! A [`EmulatedMachine`] serves the system calls that the preloaded library forwards. It runs one thread at
-//! a time, each until it blocks. It knows nothing of Valkey or of the simulated network: bytes come
-//! in through [`EmulatedMachine::files`] and leave as [`KernelOutput`].
+//! An [`EmulatedMachine`] serves the system calls that the preloaded library forwards. It runs one
+//! thread at a time, each until it blocks. It knows nothing of Valkey or of the simulated network:
+//! bytes come in through [`EmulatedMachine::files`] and leave as [`KernelOutput`].
 
 mod calls;
 mod files;
+mod guest_cache;
 mod process;
 mod scheduler;
 mod sockets;
@@ -125,6 +126,8 @@ pub(crate) struct EmulatedMachine {
     threads: Vec<Option<Thread>>,
     /// The descriptors that have data in the channel's read-ahead buffer.
     read_ahead: Vec<usize>,
+    /// A reusable copy of the channel's journal.
+    journal: Vec<u8>,
     entropy: system::SeededEntropy,
     /// The end of the log, if it is not a whole line.
     partial_line: Vec<u8>,
@@ -154,6 +157,7 @@ impl EmulatedMachine {
             last_pid: server_pid,
             threads: vec![Some(Thread::new(server_pid, ThreadWait::Done(0), 0))],
             read_ahead: Vec::new(),
+            journal: Vec::new(),
             entropy,
             partial_line: Vec::new(),
             logged_bytes: 0,

@@ -1,9 +1,9 @@
 //! Thread scheduling, and the hand-off between the simulator and the running thread.
 
-use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::Time;
-use rebound_preload::abi::{JOURNAL_READ, MAX_THREADS, RESTART};
+use rebound_preload::abi::{HandOffFutex, MAX_THREADS, RESTART};
 use rustix::io::Errno;
 use rustix::thread::futex;
 
@@ -217,19 +217,16 @@ impl EmulatedMachine {
         delays: Delays<'_>,
     ) -> Result<SyscallOutcome, KernelError> {
         let pid = self.thread(slot).pid;
+        self.publish_descriptors();
         let channel = &self.channel;
-        while let Some(id) = self.files.changed.pop() {
-            if let Some((fd, permitted)) = self.files.write_permit(id) {
-                channel.descriptors[fd].writable.store(permitted, Relaxed);
-            }
-        }
         channel.thread.store(slot as u32, Relaxed);
         channel.pid.store(pid, Relaxed);
         channel.cached.store(pid == self.server_pid, Relaxed);
         channel.result.store(result, Relaxed);
-        channel.to_thread[slot].store(1, Release);
-        // If the wake-up fails, the thread never calls back, and `await_call` reports that.
-        let _ = futex::wake(&channel.to_thread[slot], futex::Flags::empty(), 1);
+        if channel.to_thread[slot].grant() {
+            // If the wake-up fails, the thread never calls back, and `await_call` reports that.
+            let _ = futex::wake(channel.to_thread[slot].word(), futex::Flags::empty(), 1);
+        }
         let call = self.await_call(Some(pid))?;
         self.replay_journal(pid);
         let Some(call) = call else {
@@ -252,11 +249,13 @@ impl EmulatedMachine {
             tv_sec: 0,
             tv_nsec: (1_000_000_000 / CHECKS_PER_SECOND) as i64,
         };
-        let word = &self.channel.to_simulator;
+        let turn = &self.channel.to_simulator;
         // Checks are counted instead of timed, so that suspending Rebound does not end the run.
         let (mut checks, mut first_seconds) = (0, None);
-        while word.swap(0, Acquire) == 0 {
-            if futex::wait(word, futex::Flags::empty(), 0, Some(&CHECK)) != Err(Errno::TIMEDOUT) {
+        while !turn.try_take() {
+            let flags = futex::Flags::empty();
+            let waited = futex::wait(turn.word(), flags, HandOffFutex::SLEEPING, Some(&CHECK));
+            if waited != Err(Errno::TIMEDOUT) {
                 continue;
             }
             let (dead, real_pid) = match pid.map(|pid| &self.processes[&pid]) {
@@ -284,35 +283,6 @@ impl EmulatedMachine {
             number: self.channel.call.load(Relaxed),
             arguments: (self.channel.arguments.each_ref()).map(|register| register.load(Relaxed)),
         }))
-    }
-
-    /// Applies the reads and writes that the guest has served itself, and ends the read-ahead.
-    fn replay_journal(&mut self, pid: u32) {
-        let mut journal = vec![0; self.channel.journal.used()];
-        self.channel.journal.read(0, &mut journal);
-        self.channel.journal.clear();
-        let mut rest = journal.as_slice();
-        while let Some((header, tail)) = rest.split_first_chunk() {
-            let header = u64::from_le_bytes(*header);
-            let (fd, length) = (header as u32, (header >> 32) as u32);
-            let is_read = length & JOURNAL_READ != 0;
-            let count = (length & !JOURNAL_READ) as usize;
-            let payload;
-            (payload, rest) = tail.split_at(if is_read { 0 } else { count.min(tail.len()) });
-            match self.file_at(pid, fd.into()) {
-                Ok(id) if is_read => self.files.consume(id, count),
-                // The guest had a permit, so the write cannot fail.
-                Ok(id) => drop(self.files.write(id, payload)),
-                Err(_) => {}
-            }
-        }
-        self.channel.read_ahead.clear();
-        for fd in self.read_ahead.drain(..) {
-            let descriptor = &self.channel.descriptors[fd];
-            descriptor.start.store(0, Relaxed);
-            descriptor.end.store(0, Relaxed);
-            descriptor.drained.store(false, Relaxed);
-        }
     }
 
     /// Ends a process. The server's children die with it, as they would with their container.

@@ -1,26 +1,23 @@
 //! System calls on virtual descriptors: sockets, pipes, epoll and the random devices.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::sync::atomic::Ordering::Relaxed;
 
-use rebound_preload::abi::{EPOLL_EVENT_BYTES, FIRST_VIRTUAL_FD, MAX_FDS};
+use rebound_preload::abi::{FIRST_VIRTUAL_FD, MAX_FDS, UNSUPPORTED_EPOLL_FLAGS};
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::calls::{SUCCESS, Syscall, SyscallError, SyscallOutcome, SyscallResult, unsupported};
+use super::calls::{SUCCESS, SyscallError, SyscallOutcome, SyscallResult, unsupported};
 use super::files::{Epoll, FileKind, READABLE, WRITABLE};
+use super::guest_cache::{AF_INET, encode_address};
 use super::scheduler::{NEVER, ThreadWait};
 use super::{EmulatedMachine, FileId};
 
-const AF_INET: u16 = 2;
 /// Also `SOCK_NONBLOCK`.
 const O_NONBLOCK: u64 = 0o4000;
 const SOL_SOCKET: u32 = 1;
 
 /// The most bytes that one call copies from or to the server's memory.
 const TRANSFER_LIMIT: usize = 4 << 20;
-/// The most bytes of one socket that `epoll_wait` copies to the read-ahead buffer.
-const READ_AHEAD_LIMIT: usize = 32 << 10;
 /// Linux's default timer slack (`timer_slack_ns`).
 const TIMER_SLACK: u64 = 50_000;
 
@@ -142,7 +139,7 @@ impl EmulatedMachine {
         self.process(pid).descriptors[fd - FIRST_VIRTUAL_FD] = None;
         if pid == self.server_pid {
             self.files.get(id).server_fd = None;
-            self.channel.descriptors[fd].writable.store(false, Relaxed);
+            self.forget_descriptor(fd);
         }
         self.files.release(id);
         SUCCESS
@@ -246,8 +243,7 @@ impl EmulatedMachine {
         to: u64,
         size: u64,
     ) -> SyscallResult {
-        let (family, port) = (AF_INET.to_le_bytes(), address.port().to_be_bytes());
-        let encoded = [&family[..], &port, &address.ip().octets(), &[0; 8]].concat();
+        let encoded = u128::from(encode_address(address)).to_le_bytes();
         let process = self.process(pid);
         if to != 0 {
             let capacity = process.read_u32(size)? as usize;
@@ -258,12 +254,8 @@ impl EmulatedMachine {
     }
 
     fn peer_name(&mut self, pid: u32, id: FileId, [_, to, size, ..]: [u64; 6]) -> SyscallResult {
-        let connected = self
-            .files
-            .stream(id)
-            .filter(|stream| !stream.connecting && stream.error.is_none());
-        let peer = connected.and_then(|stream| stream.peer);
-        self.write_address(pid, peer.ok_or(Errno::NOTCONN)?, to, size)
+        let peer = self.files.peer(id).ok_or(Errno::NOTCONN)?;
+        self.write_address(pid, peer, to, size)
     }
 
     fn bind(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> SyscallResult {
@@ -357,13 +349,12 @@ impl EmulatedMachine {
         [_, operation, fd, event, ..]: [u64; 6],
     ) -> SyscallResult {
         const EPOLL_CTL_DEL: u32 = 2;
-        const EPOLLONESHOT_OR_EPOLLET: u32 = 3 << 30;
         let file = self.file_at(pid, fd)?;
         let mut interest = None;
         if operation as u32 != EPOLL_CTL_DEL {
             let process = self.process(pid);
             let (events, [data]) = (process.read_u32(event)?, process.read_words(event + 4)?);
-            if events & EPOLLONESHOT_OR_EPOLLET != 0 {
+            if events & UNSUPPORTED_EPOLL_FLAGS != 0 {
                 return unsupported("epoll_ctl with EPOLLET or EPOLLONESHOT");
             }
             interest = Some((events, data));
@@ -379,35 +370,6 @@ impl EmulatedMachine {
             Ok(millis) => self.clock() + millis * 1_000_000 + TIMER_SLACK,
             Err(_) => NEVER,
         }
-    }
-
-    /// Completes an `epoll_wait`: stores the events and copies of the readable data in the channel.
-    pub(super) fn report_events(&mut self, pid: u32, epoll: FileId, call: Syscall) -> i64 {
-        let ready = self.files.events(epoll);
-        let (events, read_ahead) = (&self.channel.events, &self.channel.read_ahead);
-        events.clear();
-        let capacity = (call.arguments[2] as u32 as usize).min(events.free() / EPOLL_EVENT_BYTES);
-        for (fd, interest) in ready.iter().take(capacity) {
-            events.append(&interest.events.to_le_bytes());
-            events.append(&interest.data.to_le_bytes());
-            // Either all that a read can return is copied or nothing, so that the cache never
-            // changes the length of a read.
-            if pid == self.server_pid
-                && let Some(stream) = self.files.stream(interest.file)
-                && (1..=READ_AHEAD_LIMIT.min(read_ahead.free())).contains(&stream.available())
-            {
-                let descriptor = &self.channel.descriptors[*fd as usize];
-                descriptor.start.store(read_ahead.used() as u32, Relaxed);
-                for part in stream.peek(stream.available()) {
-                    read_ahead.append(part);
-                }
-                descriptor.end.store(read_ahead.used() as u32, Relaxed);
-                let drained = self.files.would_drain(interest.file);
-                descriptor.drained.store(drained, Relaxed);
-                self.read_ahead.push(*fd as usize);
-            }
-        }
-        ready.len().min(capacity) as i64
     }
 
     fn poll(&mut self, pid: u32, [entries, count, timeout, ..]: [u64; 6]) -> SyscallResult {

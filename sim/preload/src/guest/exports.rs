@@ -54,5 +54,10 @@ overrides! {
     send(fd, buffer, count, flags) => SENDTO;
     writev(fd, parts, count) => WRITEV;
     epoll_wait(fd, events, count, timeout) => EPOLL_WAIT;
+    epoll_ctl(epoll, operation, fd, event) => EPOLL_CTL;
+    getpeername(fd, address, length) => GETPEERNAME;
+    accept4(fd, address, length, flags) => ACCEPT4;
+    setsockopt(fd, level, name, value, length) => SETSOCKOPT;
+    getpid() => GETPID;
     open64(path, flags, mode) => OPEN;
 }

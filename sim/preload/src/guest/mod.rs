@@ -39,6 +39,8 @@ unsafe fn dispatch(shared: &SharedMemoryLayout, number: u64, arguments: Argument
             sys::RT_SIGACTION => signals::sigaction(arguments),
             sys::CLONE if first & sys::CLONE_VM == 0 => scheduling::fork(shared, arguments),
             sys::EPOLL_WAIT | sys::EPOLL_PWAIT => sockets::epoll_wait(shared, arguments),
+            sys::EPOLL_CTL => sockets::epoll_ctl(shared, arguments),
+            sys::GETPEERNAME => sockets::getpeername(shared, arguments),
             sys::READ | sys::RECVFROM if is_virtual(first) => {
                 sockets::read(shared, number, arguments)
             }

@@ -1,25 +1,25 @@
 //! Calls to the simulator, and the creation of threads and processes that it schedules.
 
 use core::ffi::{c_char, c_void};
-use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
-use core::sync::atomic::{AtomicPtr, AtomicU32};
+use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
 use super::{runtime, signals, start};
-use crate::abi::{MAX_THREADS, RESTART, SharedMemoryLayout, request::*};
+use crate::abi::{HandOffFutex, MAX_THREADS, RESTART, SharedMemoryLayout, request::*};
 use crate::syscall::{self as sys, Arguments, arguments, syscall};
 
 const FUTEX_WAIT: u64 = 0;
 const FUTEX_WAKE: u64 = 1;
 
-fn futex(word: &AtomicU32, operation: u64, value: u64) {
+fn futex(futex: &HandOffFutex, operation: u64, value: u32) {
+    let word = futex.word().as_ptr() as u64;
     // SAFETY: The word is valid, and neither operation writes to it.
-    unsafe { syscall(sys::FUTEX, [word.as_ptr() as u64, operation, value]) };
+    unsafe { syscall(sys::FUTEX, [word, operation, value.into()]) };
 }
 
 /// Sleeps until the simulator lets the thread in `slot` run.
 pub(super) fn park(shared: &SharedMemoryLayout, slot: usize) {
-    while shared.to_thread[slot].swap(0, Acquire) == 0 {
-        futex(&shared.to_thread[slot], FUTEX_WAIT, 0);
+    while !shared.to_thread[slot].try_take() {
+        futex(&shared.to_thread[slot], FUTEX_WAIT, HandOffFutex::SLEEPING);
     }
 }
 
@@ -31,8 +31,9 @@ pub(super) fn call(shared: &SharedMemoryLayout, number: u64, arguments: Argument
         for (register, argument) in shared.arguments.iter().zip(arguments) {
             register.store(argument, Relaxed);
         }
-        shared.to_simulator.store(1, Release);
-        futex(&shared.to_simulator, FUTEX_WAKE, 1);
+        if shared.to_simulator.grant() {
+            futex(&shared.to_simulator, FUTEX_WAKE, 1);
+        }
         park(shared, slot);
         // A signal handler makes calls of its own, which overwrite the result.
         let result = shared.result.load(Relaxed);

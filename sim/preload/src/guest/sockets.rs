@@ -1,10 +1,13 @@
-//! Reads, writes and `epoll_wait` on virtual descriptors, served from shared memory if possible.
+//! Frequent calls on virtual descriptors, served from shared memory if possible.
 
 use core::slice;
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::call;
-use crate::abi::{EPOLL_EVENT_BYTES, JOURNAL_READ, SharedDescriptorState, SharedMemoryLayout};
+use crate::abi::{
+    EPOLL_EVENT_BYTES, JOURNAL_EPOLL, JOURNAL_READ, SharedDescriptorState, SharedMemoryLayout,
+    UNSUPPORTED_EPOLL_FLAGS,
+};
 use crate::syscall::{self as sys, Arguments};
 
 const ENTRY_HEADER_BYTES: usize = 8;
@@ -72,6 +75,56 @@ pub(super) unsafe fn write(shared: &SharedMemoryLayout, number: u64, arguments: 
         shared.journal.append(bytes);
     }
     total as i64
+}
+
+/// Returns the cached peer address of a connected socket, if the journal has room for `payload`.
+fn peer(shared: &SharedMemoryLayout, fd: u64, payload: usize) -> Option<u64> {
+    Some(cached(shared, fd, payload)?.peer.load(Relaxed)).filter(|peer| *peer != 0)
+}
+
+/// Carries out `getpeername`, which `ROLE` and `INFO` call for each replica.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn getpeername(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
+    const SOCKADDR_IN_BYTES: u32 = 16;
+    let [fd, address, length, ..] = arguments;
+    // SAFETY: The caller passes a `socklen_t` and a buffer of that many bytes.
+    unsafe {
+        if let Some(peer) = peer(shared, fd, 0)
+            && let Some(length) = (length as *mut u32).as_mut()
+            && *length >= SOCKADDR_IN_BYTES
+            && address != 0
+        {
+            (address as *mut [u64; 2]).write_unaligned([peer, 0]);
+            *length = SOCKADDR_IN_BYTES;
+            return 0;
+        }
+    }
+    call(shared, sys::GETPEERNAME, arguments)
+}
+
+/// Carries out `epoll_ctl`, which the cluster bus calls twice for each packet that it sends.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn epoll_ctl(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
+    const EPOLL_CTL_MOD: u32 = 3;
+    let [epoll, operation, fd, event, ..] = arguments;
+    if operation as u32 == EPOLL_CTL_MOD
+        && epoll as u32 != 0
+        && epoll as u32 == shared.epoll.load(Relaxed)
+        && peer(shared, fd, EPOLL_EVENT_BYTES).is_some()
+        // SAFETY: The caller passes a `struct epoll_event`, which is packed.
+        && let Some(event) = unsafe { (event as *const [u8; EPOLL_EVENT_BYTES]).as_ref() }
+        && let Some(flags) = event.first_chunk()
+        && u32::from_le_bytes(*flags) & UNSUPPORTED_EPOLL_FLAGS == 0
+    {
+        begin_entry(shared, fd, EPOLL_EVENT_BYTES as u32 | JOURNAL_EPOLL);
+        shared.journal.append(event);
+        return 0;
+    }
+    call(shared, sys::EPOLL_CTL, arguments)
 }
 
 /// Carries out `epoll_wait`.
