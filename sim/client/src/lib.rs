@@ -25,9 +25,10 @@ pub use machine::PrefetchDepth;
 pub use machine::{Client, PendingCommand, WaitReason};
 pub use policy::{
     Backoff, ClusterPolicy, DisconnectAction, DiscoveryMethod, EpochPolicy, ErrorAction,
-    InitialTargetNode, PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction,
-    RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger,
-    SelfRedirectAction, SentinelOrder, SentinelPolicy, SurfacedRedirectHandling, TimeoutAction,
+    InitialTargetNode, KeepalivePolicy, PipelineRetry, Policy, QueryConnection, ReadFrom,
+    RedirectAction, RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget,
+    RefreshTrigger, SelfRedirectAction, SentinelOrder, SentinelPolicy, SurfacedRedirectHandling,
+    TimeoutAction,
 };
 pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};
 pub use spec::{ClientSpec, check_in_cluster};

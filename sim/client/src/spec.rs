@@ -120,6 +120,11 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
         }
     };
     zero("dial_timeout", policy.dial_timeout)?;
+    if let Some(keepalive) = policy.keepalive {
+        keepalive
+            .check()
+            .map_err(|why| format!("policy.keepalive: {why}"))?;
+    }
     if let Some(timeout) = policy.command_timeout {
         zero("command_timeout", timeout)?;
     }

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use rebound_net::{HostId, TcpEvent};
+use rebound_net::{CloseReason, HostId, TcpEvent};
+use rebound_sim::client::ClientEvent;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Event, NoTrace, Record};
 use rebound_sim::valkey::{Behaviour, ClusterEvent, LinkState, NodeId, Role, ServerEvent};
@@ -341,6 +342,58 @@ fn a_run_that_takes_too_much_memory_is_stopped_alike_in_every_world() {
         let fresh = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).run(seed, &mut NoTrace);
         assert_eq!(report, fresh, "what earlier runs have left does not count");
     }
+}
+
+#[test]
+fn a_turn_whose_fan_out_exceeds_a_budget_ends_the_run() {
+    for (budget, why) in [
+        (r#""max_memory": 5000000"#, "bytes of memory"),
+        (r#""max_backlog": 10000"#, "piled up"),
+    ] {
+        let (report, trace) = run(&format!(
+            r#""budget": {{{budget}}}, "clients": [
+            {{"name": "reader", "count": 100, "policy": "warm",
+              "workload": {{"mix": {{"subscribe": 1}}, "keys": 1, "commands": 1}}}},
+            {{"name": "writer", "policy": "warm", "arrive": "500ms",
+              "workload": {{"mix": {{"publish": 1}}, "keys": 1, "pipeline": 500}}}}]"#
+        ));
+        assert_eq!(report.verdict, Verdict::Inconclusive);
+        assert!(report.findings[0].why.contains(why), "{report:?}");
+        let heard =
+            |record: &Record| matches!(record.event, Event::Client(_, ClientEvent::Heard { .. }));
+        assert!(!trace.iter().any(heard), "the messages were never sent");
+    }
+}
+
+#[test]
+fn keepalive_frees_a_client_that_is_blocked_on_a_rebooted_host() {
+    let unfinished = |policy: &str| {
+        let (report, _) = run(&format!(
+            r#""clients": [{{"name": "worker", "policy": {policy},
+                "workload": {{"mix": {{"blpop": 1}}, "blpop_timeout": "5s"}}}}],
+            "timeline": [{{"at": "1s", "do": {{"host_down": {{"node": "old", "lasts": "3s"}}}}}}],
+            "phases": {{"faults_until": "10s", "load_until": "20s"}}"#
+        ));
+        report.commands.unfinished
+    };
+    assert_eq!(unfinished(r#""ioredis""#), 0);
+    assert_eq!(unfinished(r#"{"preset": "ioredis", "keepalive": null}"#), 1);
+}
+
+#[test]
+fn a_server_drops_a_silent_client_after_twice_its_keepalive_time() {
+    let (_, trace) = run(r#""config": {"tcp-keepalive": "3s"},
+        "clients": [{"name": "app", "policy": "jedis", "workload": {"commands": 1}}],
+        "timeline": [{"at": "1s", "do": {"cut": {"from": "app", "to": "old", "lasts": "8s"}}}],
+        "phases": {"faults_until": "10s", "load_until": "11s"}"#);
+    let dropped = trace.iter().filter_map(|record| {
+        let Event::Net(TcpEvent::Closed { to, how, .. }) = record.event else {
+            return None;
+        };
+        Some((record.at.nanos() / 1_000_000_000, to, how))
+    });
+    let expected = [(6, HostId(0), CloseReason::TimedOut)];
+    assert_eq!(dropped.collect::<Vec<_>>(), expected);
 }
 
 #[test]

@@ -104,7 +104,15 @@ impl<M: Copy> Network<M> {
             return;
         }
         self.each_connection(path, |network, index| {
-            network.connections[index].pipes[direction.index()].cut = true;
+            let sides = Direction::BOTH.map(Direction::sender);
+            let connection = &mut network.connections[index];
+            for side in sides {
+                connection.note_traffic(&network.items, side, sched.now());
+            }
+            connection.pipes[direction.index()].cut = true;
+            for side in sides {
+                network.arm_keepalive(sched, index, side);
+            }
             network.block(sched, index, direction.sender(), false);
             let connection = &network.connections[index];
             let handshake = &connection.handshake;

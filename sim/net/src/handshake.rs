@@ -3,7 +3,7 @@
 //! The initiator retransmits whether the SYN or its answer is lost. So a handshake is modelled as
 //! the one transmission that gets through, which is computed at the start and moved by faults.
 
-use crate::connection::{Handshake, HandshakeWait, NagleState, TcpState};
+use crate::connection::{Handshake, HandshakeWait, KeepaliveTimer, NagleState, TcpState};
 use crate::network::Network;
 use crate::types::{
     ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
@@ -40,6 +40,7 @@ impl<M: Copy> Network<M> {
         connection.phase = TcpState::Connecting;
         connection.ends = Default::default();
         connection.nagle = None;
+        connection.keepalive = [KeepaliveTimer::OFF; 2];
         connection.ends[ConnectionSide::Initiator.index()].cookie = cookie;
         for direction in Direction::BOTH {
             let pipe = &mut connection.pipes[direction.index()];
@@ -161,11 +162,16 @@ impl<M: Copy> Network<M> {
         connection.handshake.wait = HandshakeWait::Nothing;
         let there = !connection.ends[ConnectionSide::Initiator.index()].is_gone();
         self.arm(sched, index, ConnectionSide::Initiator);
+        self.restart_keepalive(sched, index, ConnectionSide::Initiator);
         there.then_some(NetworkNotification::Connected(conn))
     }
 
     #[cold]
-    pub(super) fn syn_timed_out(&mut self, conn: ConnId) -> Option<NetworkNotification> {
+    pub(super) fn syn_timed_out<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        conn: ConnId,
+    ) -> Option<NetworkNotification> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         if connection.handshake.wait == HandshakeWait::Arrival {
@@ -179,6 +185,7 @@ impl<M: Copy> Network<M> {
                     return None;
                 }
                 self.finish(index, ConnectionSide::Initiator, true);
+                self.arm_keepalive(sched, index, ConnectionSide::Acceptor);
             }
         }
         Some(NetworkNotification::ConnectFailed(

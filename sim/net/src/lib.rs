@@ -19,6 +19,7 @@ mod compat;
 mod connection;
 mod faults;
 mod handshake;
+mod keepalive;
 mod network;
 mod path;
 mod prefetch;
@@ -36,5 +37,5 @@ pub use network::Network;
 pub use trace::{OutgoingMessage, TcpEvent};
 pub use types::{
     CloseReason, ConnId, ConnectFailure, ConnectionSide, Direction, HostId, MoreArrivalsHint,
-    NetEvent, NetworkNotification, PathProfile, Received, TcpTimers,
+    NetEvent, NetworkNotification, PathProfile, Received, TcpKeepalive, TcpTimers,
 };

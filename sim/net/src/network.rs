@@ -130,8 +130,13 @@ impl<M: Copy> Network<M> {
         const DRAWS: u64 = 2 * 512;
         let connections = self.used as usize;
         memory::of_list::<Connection>(connections)
-            + PipeItems::<M>::memory(self.in_flight as usize)
+            + Self::memory_of_messages(self.in_flight as usize)
             + connections as u64 * DRAWS
+    }
+
+    /// Returns the bytes that `count` messages in flight take.
+    pub fn memory_of_messages(count: usize) -> u64 {
+        PipeItems::<M>::memory(count)
     }
 
     /// Recounts all connections and segments. This is slow, and meant for the end of a run.
@@ -325,7 +330,7 @@ impl<M: Copy> Network<M> {
             }
             NetEvent::SynArrives(conn) => self.syn_arrives(sched, conn),
             NetEvent::SynAnswered(conn) => self.syn_answered(sched, conn),
-            NetEvent::SynGivenUp(conn) => self.syn_timed_out(conn),
+            NetEvent::SynGivenUp(conn) => self.syn_timed_out(sched, conn),
             NetEvent::RetriesOver(conn, side) => self.retries_over(sched, conn, side),
         }
     }

@@ -58,6 +58,7 @@ impl<M: Copy> Network<M> {
         }
     }
 
+    /// Handles the keepalive timer or the retransmission timeout of `side`, whichever is due.
     #[cold]
     pub(super) fn retries_over<E: Copy + From<NetEvent>>(
         &mut self,
@@ -66,6 +67,9 @@ impl<M: Copy> Network<M> {
         side: ConnectionSide,
     ) -> Option<NetworkNotification> {
         let index = self.live(conn)?;
+        if self.connections[index].keepalive[side.index()].fires_at == sched.now() {
+            return self.keepalive_fires(sched, index, side);
+        }
         let limit = self.timers.retries_limit;
         let connection = &mut self.connections[index];
         let pipe = &mut connection.pipes[side.sends().index()];
@@ -80,11 +84,25 @@ impl<M: Copy> Network<M> {
             }
             return None;
         }
+        connection.note_traffic(&self.items, side.other(), sched.now());
+        let pipe = &mut connection.pipes[side.sends().index()];
         self.in_flight -= pipe.drop_all(&mut self.items) as u64;
-        let end = &mut connection.ends[side.index()];
+        self.time_out(sched, index, side)
+    }
+
+    /// Makes the kernel at `side` give the connection up, and tells its process.
+    pub(super) fn time_out<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        index: usize,
+        side: ConnectionSide,
+    ) -> Option<NetworkNotification> {
+        let conn = self.id(index);
+        let end = &mut self.connections[index].ends[side.index()];
         let notify = !end.done && !end.forgotten;
         end.timed_out = notify;
         end.forgotten = true;
+        self.arm_keepalive(sched, index, side.other());
         self.free_if_gone(index);
         notify.then_some(NetworkNotification::Arrivals(conn, side))
     }

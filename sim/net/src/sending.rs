@@ -33,11 +33,11 @@ impl<M: Copy> Network<M> {
         let peer = &connection.ends[side.other().index()];
         let pipe = &mut connection.pipes[side.sends().index()];
         let at = at.max(sched.now()).max(pipe.last_sent_at);
-        let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.may_fast_retransmit(at));
+        let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.is_recovering(at));
         if !alone || pipe.cut || pipe.ended || peer.done || connection.nagle.is_some() {
             return self.transmit(sched, at, index, side, PipePayload::Message(*message));
         }
-        // The fast path: no segment to join, no ACK to wait for, and no fast retransmit to trigger.
+        // The fast path: no segment to join, no ACK to wait for, and no loss to recover.
         let path = (connection.path, conn);
         let drawn = self
             .paths
@@ -83,7 +83,7 @@ impl<M: Copy> Network<M> {
                 }
             };
         }
-        let (timing, joined) = match placement {
+        let (mut timing, joined) = match placement {
             NagleDecision::With(timing) => (timing, true),
             NagleDecision::At(first_at) => {
                 let path = (connection.path, id);
@@ -98,6 +98,10 @@ impl<M: Copy> Network<M> {
                 (timing, false)
             }
         };
+        let recovered = !joined
+            && pipe.is_recovering(timing.first_at)
+            && connection.recover_losses(&mut self.items, direction, &mut timing, &self.timers);
+        let pipe = &mut connection.pipes[direction.index()];
         match content {
             PipePayload::Message(_) => {}
             PipePayload::Fin | PipePayload::Rst => pipe.ended = true,
@@ -113,13 +117,9 @@ impl<M: Copy> Network<M> {
         }
         if timing.is_late(self.timers.retries_limit) {
             self.arm_retries(sched, index, side, at);
-        } else if !joined && timing.is_first_try() {
-            let pipe = &mut self.connections[index].pipes[direction.index()];
-            if pipe.may_fast_retransmit(timing.first_at)
-                && pipe.fast_retransmit(&mut self.items, timing.first_at)
-            {
-                self.arm(sched, index, side.other());
-            }
+        }
+        if recovered {
+            self.arm(sched, index, side.other());
         }
     }
 }

@@ -1,7 +1,7 @@
 //! TCP retransmission timers, and the number of times that a segment is lost.
 //!
 //! The rules are those of Linux 6.18 as measured with its defaults, which follow RFC 6298
-//! (retransmission timeout, doubling) and RFC 8985 (RACK and the tail-loss probe).
+//! (retransmission timeout, doubling). `connection::recovery` retransmits sooner where it can.
 
 use crate::types::TcpTimers;
 use rebound_engine::{Duration, Probability};

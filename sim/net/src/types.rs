@@ -1,5 +1,7 @@
 //! The types of the network's interface.
 
+use std::num::NonZeroU8;
+
 use rebound_engine::{Distribution, Duration, Probability, Time, hashed};
 
 /// A machine that opens or accepts connections. Servers come first, then one host per client.
@@ -112,7 +114,7 @@ pub enum CloseReason {
     Fin,
     /// A reset (RST): data in flight may be lost.
     Reset,
-    /// Retransmissions ran out.
+    /// Retransmissions or keepalive probes ran out.
     TimedOut,
 }
 
@@ -151,7 +153,7 @@ pub enum NetEvent {
     SynGivenUp(ConnId),
     /// A segment reaches this end.
     Arrives(ConnId, ConnectionSide),
-    /// This end's retransmissions may have run out.
+    /// This end's retransmissions may have run out, or its keepalive timer fires.
     RetriesOver(ConnId, ConnectionSide),
 }
 
@@ -187,6 +189,50 @@ pub struct PathProfile {
     pub latency: Distribution,
     /// The probability that a segment is lost, on each transmission.
     pub loss: Probability,
+}
+
+/// The keepalive options of a socket: `TCP_KEEPIDLE`, `TCP_KEEPINTVL` and `TCP_KEEPCNT`.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct TcpKeepalive {
+    idle_secs: u16,
+    interval_secs: u16,
+    count: NonZeroU8,
+}
+
+impl TcpKeepalive {
+    /// The longest idle time and interval that Linux accepts, in seconds.
+    pub const MAX_SECS: u16 = 32_767;
+    /// The most probes that Linux accepts.
+    pub const MAX_COUNT: u8 = 127;
+
+    /// Returns the options, or `None` if a value is zero or above its limit.
+    pub fn from_secs(idle: u64, interval: u64, count: u32) -> Option<TcpKeepalive> {
+        let seconds = |value| {
+            let value = u16::try_from(value).ok()?;
+            (1..=Self::MAX_SECS).contains(&value).then_some(value)
+        };
+        let count = u8::try_from(count).ok().filter(|n| *n <= Self::MAX_COUNT)?;
+        Some(TcpKeepalive {
+            idle_secs: seconds(idle)?,
+            interval_secs: seconds(interval)?,
+            count: NonZeroU8::new(count)?,
+        })
+    }
+
+    /// Returns the silence before the first probe.
+    pub fn idle(self) -> Duration {
+        Duration::secs(self.idle_secs.into())
+    }
+
+    /// Returns the time between unanswered probes.
+    pub fn interval(self) -> Duration {
+        Duration::secs(self.interval_secs.into())
+    }
+
+    /// Returns the number of unanswered probes after which the connection fails.
+    pub fn count(self) -> u8 {
+        self.count.get()
+    }
 }
 
 /// The kernel's TCP timers. Defaults are Linux's, as measured on 6.18.

@@ -2,6 +2,7 @@
 
 mod backoff;
 mod cluster;
+mod keepalive;
 mod sentinel;
 
 use schemars::{JsonSchema, Schema};
@@ -13,6 +14,7 @@ pub use self::cluster::{
     ClusterPolicy, InitialTargetNode, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger,
     SelfRedirectAction,
 };
+pub use self::keepalive::KeepalivePolicy;
 pub use self::sentinel::{DiscoveryMethod, SentinelOrder, SentinelPolicy};
 use rebound_engine::{Duration, Time};
 
@@ -63,6 +65,9 @@ pub struct Policy {
     pub same_node_only: bool,
     /// The timeout of a connection attempt.
     pub dial_timeout: Duration,
+    /// TCP keepalive on each connection; `null` for none, or for the kernel's default of two hours.
+    #[serde(default)]
+    pub keepalive: Option<KeepalivePolicy>,
     /// If true, the library silently resubscribes after losing a subscriber's connection. Otherwise
     /// it tells the application that the subscription has ended.
     #[serde(default)]

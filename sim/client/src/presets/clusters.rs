@@ -85,6 +85,7 @@ pub(super) const LETTUCE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "ClusterTopologyRefreshOptions.java:41-66: cluster.every",
         "ClusterCommand.java:33-50: redirect redirect_delay cluster.on_tryagain",
         "ClusterCommand.java:33-50: cluster.on_clusterdown",
+        "SocketOptions.java:43, 327-331: keepalive",
     ],
     build: lettuce,
 };
@@ -128,6 +129,7 @@ pub(super) const GO_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "options.go:485-487: dial_timeout",
         "options.go:518-525: command_timeout",
         "internal.go:8-26: dial_backoff",
+        "options.go:608-613: keepalive",
     ],
     build: go_redis,
 };
@@ -190,6 +192,7 @@ pub(super) const IOREDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "lib/cluster/index.ts:647-681: cluster.own_address",
         "lib/cluster/index.ts:972: cluster.every",
         "6.2.0, built/cluster/index.js:949-956: ask_over",
+        "6.2.0, RedisOptions.ts (keepAlive): keepalive",
     ],
     build: ioredis,
 };
@@ -321,6 +324,7 @@ pub(super) const NODE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "6.4.0, dist/lib/cluster/cluster-slots.js:696-701: cluster.ask",
         "6.4.0, dist/lib/cluster/cluster-slots.js:739-749: cluster.trouble",
         "6.4.0, dist/lib/cluster/cluster-reconnection-tracker.js:20: cluster.on_trouble",
+        "6.4.0, dist/lib/client/socket.js:124-125: keepalive",
     ],
     build: node_redis_cluster,
 };
@@ -531,6 +535,7 @@ fn lettuce() -> Policy {
     let rarely = RefreshPolicy::AtMostEvery(Duration::secs(5));
     let limit = Some(Duration::secs(60));
     Policy {
+        keepalive: super::standalone::lettuce().keepalive,
         dial_backoff: doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO),
         command_timeout: limit,
         on_timeout: TimeoutAction::Keep,
@@ -576,6 +581,7 @@ fn go_redis() -> Policy {
     };
     let lazily = RefreshPolicy::AtMostEvery(Duration::millis(200));
     Policy {
+        keepalive: super::standalone::go_redis().keepalive,
         max_redirects: Some(3),
         dial_backoff: backoff,
         dial_attempts: Some(4),
@@ -632,6 +638,7 @@ fn valkey_py() -> Policy {
 fn ioredis() -> Policy {
     let pause = Backoff::constant(Duration::millis(100));
     Policy {
+        keepalive: super::standalone::ioredis().keepalive,
         max_redirects: Some(16),
         dial_timeout: Duration::secs(10),
         ask_over: QueryConnection::New,
@@ -729,6 +736,7 @@ fn redis_rs_async() -> Policy {
 fn node_redis_cluster() -> Policy {
     let alone = node_redis();
     Policy {
+        keepalive: alone.keepalive,
         max_redirects: Some(16),
         dial_timeout: alone.dial_timeout,
         ask_over: QueryConnection::New,

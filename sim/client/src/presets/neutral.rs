@@ -145,6 +145,7 @@ pub(super) fn warm() -> Policy {
         stale_filter: false,
         same_node_only: false,
         dial_timeout: Duration::secs(5),
+        keepalive: None,
         resubscribe: false,
         warm_up: true,
         ask_over: QueryConnection::Shared,

@@ -108,6 +108,7 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "ask_over" => policy.ask_over == QueryConnection::Shared,
         "bounce_guard" => policy.bounce_guard.is_none(),
         "epochs" => true,
+        "keepalive" => policy.keepalive.is_none(),
         "max_transaction_redirects" => policy.max_transaction_redirects.is_none(),
         "on_loading" => policy.on_loading.is_none(),
         "on_masterdown" => policy.on_masterdown.is_none(),

@@ -64,6 +64,7 @@ const IOREDIS_CITATIONS: &[&str] = &[
     "no CLIENT CAPA in its source: capa",
     "RedisOptions.ts (connectTimeout): dial_timeout",
     "RedisOptions.ts (retryStrategy, maxRetriesPerRequest): on_disconnect dial_backoff",
+    "RedisOptions.ts (keepAlive): keepalive",
     "RedisOptions.ts (commandTimeout): command_timeout",
     "RedisOptions.ts (reconnectOnError): on_readonly",
     "SentinelConnector/index.ts (resolveMaster): sentinel.ask",
@@ -81,7 +82,10 @@ pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/ioredis 6.0.0: lib/connectors/SentinelConnector/index.ts, lib/Redis.ts",
     release: Some("ioredis 6.0.0"),
     read: IOREDIS_CITATIONS,
-    build: || waiting(ioredis().dial_backoff),
+    build: || Policy {
+        keepalive: ioredis().keepalive,
+        ..waiting(ioredis().dial_backoff)
+    },
 };
 
 pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
@@ -120,6 +124,7 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "6.4.0, sentinel/utils.ts (parseNode): sentinel.ask",
         "6.4.0, dist/lib/sentinel/index.js:806-834: sentinel.order",
         "6.4.0, dist/lib/sentinel/index.js:1336: sentinel.redial",
+        "6.4.0, dist/lib/client/socket.js:124-125: keepalive",
     ],
     build: || {
         let (attempts, backoff) = (16, Backoff::constant(Duration::secs(1)));
@@ -127,6 +132,7 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
             on_readonly: ErrorAction::Rediscover { attempts, backoff },
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
             timeout_resends: Some(16),
+            keepalive: super::standalone::node_redis().keepalive,
             sentinel: Some(SentinelPolicy {
                 ask: DiscoveryMethod::Settled,
                 order: SentinelOrder::Same,
@@ -152,6 +158,7 @@ pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "sentinel.go (MasterAddr): sentinel.ask sentinel.check_role",
         "sentinel.go (masterReplicaDialer): sentinel.each_connection",
         "sentinel.go (listen, trySwitchMaster): sentinel.on_switch",
+        "9.22.0, sentinel.go:671: keepalive",
     ],
     build: || Policy {
         sentinel: Some(SentinelPolicy {

@@ -3,7 +3,7 @@
 use super::ClientLibraryPreset;
 use super::neutral::{no_capa, retry};
 use super::redirecting::valkey_go;
-use crate::policy::{Backoff, ErrorAction, Policy, RedirectAction, TimeoutAction};
+use crate::policy::{Backoff, ErrorAction, KeepalivePolicy, Policy, RedirectAction, TimeoutAction};
 use rebound_engine::Duration;
 
 pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
@@ -22,6 +22,7 @@ pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "internal.go:8-26: dial_backoff",
         "error.go:84-175: on_readonly on_transient on_loading on_masterdown on_noreplicas",
         "pubsub.go (conn, resubscribe): resubscribe",
+        "options.go:608-613: keepalive",
     ],
     build: go_redis,
 };
@@ -45,6 +46,7 @@ pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
         "lib/redis/RedisOptions.ts:332: on_noreplicas",
         "lib/redis/RedisOptions.ts:333: readonly",
         "lib/redis/RedisOptions.ts (autoResubscribe): resubscribe",
+        "6.2.0, RedisOptions.ts (keepAlive): keepalive",
     ],
     build: ioredis,
 };
@@ -82,6 +84,7 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
         "CommandExpiryWriter.java:187-207: on_timeout",
         "DefaultEndpoint.java:146: timeout_resends",
         "StatefulRedisPubSubConnectionImpl.java (activated, resubscribe): resubscribe",
+        "SocketOptions.java:43, 327-331: keepalive",
     ],
     build: lettuce,
 };
@@ -101,6 +104,7 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "packages/client/lib/defaults.ts:3: unsent_timeout",
         "packages/client/lib/client/index.ts:1043-1044: timeout_resends",
         "packages/client/lib/client/pub-sub.ts (resubscribe): resubscribe",
+        "6.4.0, dist/lib/client/socket.js:124-125: keepalive",
     ],
     build: node_redis,
 };
@@ -220,6 +224,7 @@ pub(super) fn go_redis() -> Policy {
     };
     let retry = retry(3, backoff);
     Policy {
+        keepalive: Some(KeepalivePolicy::from_secs(30, 5, 3)),
         dial_backoff: backoff,
         dial_attempts: Some(4),
         on_readonly: retry,
@@ -242,10 +247,15 @@ pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -
     }
 }
 
+/// ioredis and node-redis set the idle time. The interval and the count are libuv's
+/// (`uv__tcp_keepalive`).
+const NODE_KEEPALIVE: KeepalivePolicy = KeepalivePolicy::from_secs(30, 1, 10);
+
 /// After 20 failed attempts the library drops all queued commands. It gives up a partly answered
 /// pipeline when the connection is lost; the model resends the rest.
 pub(super) fn ioredis() -> Policy {
     Policy {
+        keepalive: Some(NODE_KEEPALIVE),
         dial_timeout: Duration::secs(10),
         dial_backoff: doubling(
             Duration::millis(50),
@@ -273,6 +283,7 @@ pub(super) fn jedis() -> Policy {
 /// The library's 60 s timeout runs from the command's issue; the model allows 60 s for each send.
 pub(super) fn lettuce() -> Policy {
     Policy {
+        keepalive: Some(KeepalivePolicy::from_secs(13, 13, 3)),
         dial_timeout: Duration::secs(10),
         dial_backoff: doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO),
         command_timeout: Some(Duration::secs(60)),
@@ -287,6 +298,7 @@ pub(super) fn lettuce() -> Policy {
 /// The cluster preset shares these timeouts and this backoff.
 pub(super) fn node_redis() -> Policy {
     Policy {
+        keepalive: Some(NODE_KEEPALIVE),
         dial_timeout: Duration::secs(5),
         dial_backoff: doubling(
             Duration::millis(50),

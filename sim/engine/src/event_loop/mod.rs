@@ -135,6 +135,10 @@ pub struct Scheduler<E> {
     tie_stream: StreamId,
     /// The time and the number of a pending reseed.
     reseed: Option<(Time, u64)>,
+    /// Before this event count, only the work budget can stop the run.
+    next_check: u64,
+    /// The reason that was given to [`stop`](Self::stop).
+    stopping: Option<StopReason>,
 }
 
 impl<E: Copy> Scheduler<E> {
@@ -149,6 +153,8 @@ impl<E: Copy> Scheduler<E> {
             tie_break,
             tie_stream,
             reseed: None,
+            next_check: 0,
+            stopping: None,
         }
     }
 
@@ -158,6 +164,14 @@ impl<E: Copy> Scheduler<E> {
         self.queue.clear();
         self.events = 0;
         self.reseed = None;
+        self.stopping = None;
+    }
+
+    /// Ends the run after the current event. A world calls this if that one event would exceed a
+    /// budget, which is otherwise checked only periodically.
+    pub fn stop(&mut self, reason: StopReason) {
+        self.stopping.get_or_insert(reason);
+        self.next_check = 0;
     }
 
     /// Reseeds all streams at time `at` from the seed and `future`. The run is unchanged before
@@ -263,8 +277,7 @@ impl<E: Copy> Scheduler<E> {
         draining: bool,
     ) -> Option<StopReason> {
         let mut prefetcher = world.is_large().then(EventCachePrefetcher::default);
-        // Before this event count, only the work budget can stop the run.
-        let mut next_check = 0;
+        self.next_check = 0;
         while let Some((at, event)) = self.queue.pop_before(end) {
             assert!(at >= self.chooser.now, "time runs forward");
             self.chooser.now = at;
@@ -273,13 +286,13 @@ impl<E: Copy> Scheduler<E> {
             if let Some(prefetcher) = &mut prefetcher {
                 prefetcher.prefetch(world, &mut self.queue, &self.chooser);
             }
-            if self.events >= next_check || world.work() > limits.max_events {
+            if self.events >= self.next_check || world.work() > limits.max_events {
                 if let Some(stop) = self.reason_to_stop(world, limits, draining) {
                     return Some(stop);
                 }
                 if !draining {
-                    next_check = (self.events + 1).next_multiple_of(BUDGET_CHECK_INTERVAL);
-                    next_check = next_check.min(limits.max_events);
+                    let periodic = (self.events + 1).next_multiple_of(BUDGET_CHECK_INTERVAL);
+                    self.next_check = periodic.min(limits.max_events);
                 }
             }
         }
@@ -294,6 +307,9 @@ impl<E: Copy> Scheduler<E> {
         limits: &RunLimits,
         draining: bool,
     ) -> Option<StopReason> {
+        if self.stopping.is_some() {
+            return self.stopping;
+        }
         if draining && world.settled() {
             return Some(StopReason::Settled);
         }

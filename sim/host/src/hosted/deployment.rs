@@ -367,6 +367,12 @@ impl RealServerProcesses for RealServerDeployment {
             Input::Connected(socket) => {
                 let socket = FileId(socket.0);
                 self.with_files(socket, |files| files.connected(socket));
+                // A socket of the warm-up got its options before the world had its connection.
+                if let Some(options) = self.with_files(socket, |files| files.keepalive(socket)) {
+                    context
+                        .effects
+                        .push(Effect::Keepalive(socket.0.into(), Some(options)));
+                }
                 self.attach_link(socket, context.effects);
             }
             Input::ConnectFailed(socket, why) => {

@@ -261,6 +261,7 @@ impl RealServerDeployment {
             }
             KernelOutput::Listening { .. }
             | KernelOutput::Connect { .. }
+            | KernelOutput::Keepalive(..)
             | KernelOutput::Wrote { .. }
             | KernelOutput::Read { .. }
             | KernelOutput::Closed(_) => {
@@ -460,6 +461,11 @@ impl RealServerDeployment {
                 }
                 None => self.read_on_link(socket, count, context.effects),
             },
+            KernelOutput::Keepalive(socket, options) => {
+                context
+                    .effects
+                    .push(Effect::Keepalive(socket.0.into(), options));
+            }
             KernelOutput::Closed(socket) => {
                 if let Some(connection) = self.clients.remove(&socket) {
                     self.running(index).open_writes -= connection.open_writes();

@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use rebound_net::TcpKeepalive;
 use rebound_preload::abi::JOURNAL_BYTES;
 use rustix::io::Errno;
 
 use super::ProcessExit;
+use super::keepalive::KeepaliveSocketOptions;
 
 pub(super) const READABLE: u32 = 0x01;
 pub(super) const WRITABLE: u32 = 0x04;
@@ -46,6 +48,8 @@ pub(crate) enum KernelOutput {
         socket: FileId,
         count: usize,
     },
+    /// It has changed a socket's keepalive options.
+    Keepalive(FileId, Option<TcpKeepalive>),
     Closed(FileId),
     Log(String),
     /// It has replaced a file by renaming another.
@@ -144,6 +148,7 @@ pub(super) struct File {
     pub(super) local: SocketAddrV4,
     pub(super) nonblocking: bool,
     pub(super) nodelay: bool,
+    pub(super) keepalive: KeepaliveSocketOptions,
     /// `SO_RCVTIMEO` and `SO_SNDTIMEO` in nanoseconds; 0 means no timeout.
     pub(super) timeouts: [u64; 2],
     /// Its descriptor in the server's own process.
@@ -207,6 +212,7 @@ impl OpenFileTable {
             local: SocketAddrV4::new(self.address, ephemeral_port(id)),
             nonblocking: false,
             nodelay: false,
+            keepalive: KeepaliveSocketOptions::default(),
             timeouts: [0; 2],
             server_fd: None,
             watchers: Vec::new(),
@@ -218,6 +224,11 @@ impl OpenFileTable {
     /// Returns a file that a descriptor refers to.
     pub(super) fn get(&mut self, id: FileId) -> &mut File {
         self.open_mut(id).expect("a descriptor keeps it open")
+    }
+
+    /// Returns the keepalive of a socket, if it is open and has any.
+    pub(crate) fn keepalive(&self, id: FileId) -> Option<TcpKeepalive> {
+        self.open.get(&id)?.keepalive.effective()
     }
 
     pub(super) fn stream(&self, id: FileId) -> Option<&ByteStream> {

@@ -7,6 +7,7 @@
 mod calls;
 mod files;
 mod guest_cache;
+mod keepalive;
 mod process;
 mod scheduler;
 mod sockets;

@@ -9,8 +9,9 @@ use syscalls::Sysno;
 use super::calls::{SUCCESS, SyscallError, SyscallOutcome, SyscallResult, unsupported};
 use super::files::{Epoll, FileKind, READABLE, WRITABLE};
 use super::guest_cache::{AF_INET, encode_address};
+use super::keepalive::{SO_KEEPALIVE, TCP_KEEPCNT, TCP_KEEPIDLE, TCP_KEEPINTVL};
 use super::scheduler::{NEVER, ThreadWait};
-use super::{EmulatedMachine, FileId};
+use super::{EmulatedMachine, FileId, KernelOutput};
 
 /// Also `SOCK_NONBLOCK`.
 const O_NONBLOCK: u64 = 0o4000;
@@ -320,7 +321,13 @@ impl EmulatedMachine {
                 let index = usize::from(option == SO_SNDTIMEO);
                 self.files.get(id).timeouts[index] = timeout.saturating_mul(1_000);
             }
-            // The simulated network has no keepalive, and the other options change nothing in it.
+            option @ (SO_KEEPALIVE | TCP_KEEPIDLE | TCP_KEEPINTVL | TCP_KEEPCNT) => {
+                let value = self.process(pid).read_u32(value)?;
+                self.files.get(id).keepalive.set(option, value)?;
+                let changed = KernelOutput::Keepalive(id, self.files.keepalive(id));
+                self.files.output.push(changed);
+            }
+            // The other options change nothing in the simulated network.
             _ => {}
         }
         SUCCESS

@@ -19,7 +19,7 @@ use std::sync::Arc;
 use rebound_server::valkey::{Behaviour, Binaries, binaries_missing};
 
 use rebound_engine::{Duration, RandomChooser, Time};
-use rebound_net::{CloseReason, ConnectFailure, HostId};
+use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
 use crate::trace::Event;
 use rebound_scenario::scenario::external_clients::ExternalClients;
@@ -226,6 +226,8 @@ pub enum Effect {
     Crashed(String),
     /// The process has ended: by `SHUTDOWN` if `true`, otherwise by a failure.
     Exited(bool),
+    /// Turn TCP keepalive on or off.
+    Keepalive(SocketId, Option<TcpKeepalive>),
 }
 
 /// A node at the end of a run.

@@ -167,6 +167,11 @@ impl ActiveRun<'_> {
             return;
         };
         let conn = self.state.net.connect(sched, now, from, to, slot.0);
+        let group = self.state.clients[id.0 as usize].group;
+        if let Some(keepalive) = self.state.specs[group].policy.keepalive {
+            let (side, options) = (ConnectionSide::Initiator, keepalive.options());
+            self.state.net.set_keepalive(sched, conn, side, options);
+        }
         let slots = &mut self.state.clients[id.0 as usize].slots;
         set_slot(slots, slot.0, conn);
         if let Some(node) = self.state.plan.node_at(to) {

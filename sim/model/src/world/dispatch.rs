@@ -6,12 +6,12 @@ use rebound_client as client;
 use rebound_engine::Time;
 use rebound_net::{
     CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, MoreArrivalsHint, NetEvent,
-    NetworkNotification, TcpEvent,
+    NetworkNotification, TcpEvent, TcpKeepalive,
 };
 use rebound_scenario::scenario::Trigger;
 use rebound_server::sentinel;
 use rebound_server::valkey::{
-    ConnSlot, ErrorKind, Input, Message, PrimaryLinkId, Reply, RequestTag,
+    Config, ConnSlot, ErrorKind, Input, Message, PrimaryLinkId, Reply, RequestTag,
 };
 
 /// The receiving end of a connection.
@@ -79,11 +79,27 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Returns the keepalive that a process sets on the connections that it accepts.
+    fn keepalive_of(&mut self, process: HostProcess) -> Option<TcpKeepalive> {
+        match process {
+            HostProcess::Node(id) => self.node(id).config.client_keepalive(),
+            HostProcess::Bus(id) => {
+                let node = self.node(id);
+                node.config.bus_keepalive(node.behaviour)
+            }
+            HostProcess::Sentinel(_) => Config::default().client_keepalive(),
+            HostProcess::Client(_) => None,
+        }
+    }
+
     /// Offers an accepted connection to its server, which closes it if `maxclients` is reached.
     fn accepted(&mut self, conn: ConnId, sched: &mut Scheduler) {
         let peer = self.state.net.host(conn, ConnectionSide::Initiator);
         let host = self.state.net.host(conn, ConnectionSide::Acceptor);
-        match self.owner_of(host) {
+        let owner = self.owner_of(host);
+        let keepalive = self.keepalive_of(owner);
+        (self.state.net).set_keepalive(sched, conn, ConnectionSide::Acceptor, keepalive);
+        match owner {
             HostProcess::Bus(id) => return self.bus_accepts(id, conn, sched),
             HostProcess::Sentinel(id) => return self.sentinel_accepts(id, conn),
             HostProcess::Node(_) | HostProcess::Client(_) => {}

@@ -12,6 +12,7 @@
 
 use super::bus::{BusLinks, NodeRandom};
 use super::external_clients::ExternalClientConnections;
+use super::memory::LARGE_TURN;
 use super::prefetch::EFFECTS_AHEAD;
 use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
 use crate::real;
@@ -219,6 +220,8 @@ impl ActiveRun<'_> {
         node.operator.clear();
         node.slots.clear();
         node.slots.push(None);
+        let limit = self.state.effects_within_budget();
+        self.node(id).server.limit_fan_out(limit);
         let before = self.state.node_effects.len();
         self.with_turn(id, sched, |server, turn| server.boot(primary, start, turn));
         self.apply_effects(id, before, now, sched);
@@ -351,6 +354,9 @@ impl ActiveRun<'_> {
         // Set before the effects are applied, so that a trigger cannot start a nested turn of this
         // node while the present one lasts.
         node.busy_until = end;
+        if self.state.node_effects.len() > LARGE_TURN {
+            self.state.check_budgets_of_turn(before, sched);
+        }
         self.apply_effects(id, before, end, sched);
         if interrupted {
             self.arm_at(id, end, sched);

@@ -378,6 +378,11 @@ impl ActiveRun<'_> {
                     self.state.net.close(sched, at, conn, side);
                 }
             }
+            Effect::Keepalive(socket, options) => {
+                if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
+                    self.state.net.set_keepalive(sched, conn, side, options);
+                }
+            }
             Effect::Wake(other) => self.arm_real(other, sched),
             Effect::Record(event) => self.emit_and_trigger(&event, sched),
             Effect::Log { text, hashed } => {

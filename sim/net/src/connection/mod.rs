@@ -4,16 +4,13 @@
 //! (head-of-line blocking). Each pipe has at most one event pending, for its head.
 
 mod nagle;
+mod recovery;
 
 pub(super) use self::nagle::{NagleDecision, NagleState};
 
 use crate::path::{NONE, PathProperties, SegmentRandomDraws};
-use crate::types::{HostId, TcpTimers};
+use crate::types::{HostId, TcpKeepalive, TcpTimers};
 use rebound_engine::{Duration, ListArena, ListIndex, Time};
-
-/// The number of later segments that must get through to trigger a fast retransmit. RACK and the
-/// classic three duplicate ACKs agree on it (RFC 8985, RFC 5681).
-const DUPLICATE_ACK_THRESHOLD: u8 = 3;
 
 /// The payload of a pipe item.
 #[derive(Copy, Clone)]
@@ -38,10 +35,11 @@ pub(super) struct SegmentTiming {
     pub arrives_at: Time,
     /// The one-way delay.
     pub latency: Duration,
-    /// The number of lost transmissions.
+    /// The time from `first_at` to the transmission from which the timeouts count. It is zero
+    /// unless an early retransmission was lost.
+    timer_start_micros: u32,
+    /// The number of lost transmissions from that one on.
     losses: u8,
-    /// For a segment that was lost once: the later segments that got through within one round trip.
-    later: u8,
 }
 
 impl SegmentTiming {
@@ -59,14 +57,8 @@ impl SegmentTiming {
             arrives_at: transmitted_at + drawn.latency,
             latency: drawn.latency,
             losses: drawn.losses as u8,
-            later: 0,
+            timer_start_micros: 0,
         }
-    }
-
-    /// Returns whether the first transmission gets through.
-    #[inline]
-    pub fn is_first_try(&self) -> bool {
-        self.losses == 0
     }
 
     /// Returns whether a cut blocks it.
@@ -85,11 +77,6 @@ impl SegmentTiming {
     /// Returns whether Nagle's algorithm still holds it back at `at`.
     pub fn waits(&self, at: Time) -> bool {
         self.first_at > self.sent_at && self.first_at > at
-    }
-
-    /// Returns the last instant at which later segments can trigger its fast retransmit.
-    fn fast_retransmit_deadline(&self) -> Time {
-        self.first_at + self.latency.times(2)
     }
 }
 
@@ -117,8 +104,8 @@ pub(super) struct TcpPipe {
     pub armed_at: Time,
     /// The time of the latest write.
     pub last_sent_at: Time,
-    /// The time until which a new segment can trigger a fast retransmit.
-    fast_retransmit_until: Time,
+    /// The time until which a new segment can speed up the retransmission of a lost one.
+    recovering_until: Time,
     /// The send time of the oldest segment whose ACK a cut lost, or [`Time::NEVER`].
     pub unacknowledged_since: Time,
     /// `true` if a [`RetriesOver`](crate::NetEvent::RetriesOver) event is pending.
@@ -139,7 +126,7 @@ impl Default for TcpPipe {
             route: None,
             armed_at: Time::NEVER,
             last_sent_at: Time::ZERO,
-            fast_retransmit_until: Time::ZERO,
+            recovering_until: Time::ZERO,
             unacknowledged_since: Time::NEVER,
             retries_armed: false,
             ended: false,
@@ -219,10 +206,8 @@ impl TcpPipe {
         content: impl FnOnce() -> PipePayload<M>,
     ) -> Option<Time> {
         self.last_sent_at = timing.sent_at;
-        if timing.losses == 1 {
-            self.fast_retransmit_until = self
-                .fast_retransmit_until
-                .max(timing.fast_retransmit_deadline());
+        if timing.losses > 0 {
+            self.recovering_until = self.recovering_until.max(timing.transmitted_at);
         }
         let deliver_at = timing.arrives_at;
         let new = items.insert(ListIndex::END, || InFlightTcpItem {
@@ -288,39 +273,10 @@ impl TcpPipe {
             .then_some(next_at)
     }
 
-    /// Returns whether a segment sent at `at` can count towards a fast retransmit.
+    /// Returns whether a lost segment may still await its retransmission at `at`.
     #[inline]
-    pub(crate) fn may_fast_retransmit(&self, at: Time) -> bool {
-        at <= self.fast_retransmit_until
-    }
-
-    /// Counts a segment, sent at `at`, that gets through. A segment that was lost once in the
-    /// previous round trip may then be retransmitted one round trip after its loss. Returns whether
-    /// any delivery time changed.
-    #[cold]
-    pub(crate) fn fast_retransmit<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> bool {
-        let mut changed = false;
-        items.for_each(self.first, |item| {
-            let timing = &mut item.timing;
-            let until = timing.fast_retransmit_deadline();
-            if timing.losses == 1
-                && !timing.is_stuck()
-                && timing.later < DUPLICATE_ACK_THRESHOLD
-                && timing.first_at < at
-                && at <= until
-            {
-                timing.later += 1;
-                if timing.later == DUPLICATE_ACK_THRESHOLD && until < timing.transmitted_at {
-                    timing.transmitted_at = until;
-                    timing.arrives_at = until + timing.latency;
-                    changed = true;
-                }
-            }
-        });
-        if changed {
-            self.recompute_delivery(items);
-        }
-        changed
+    pub(crate) fn is_recovering(&self, at: Time) -> bool {
+        at < self.recovering_until
     }
 
     /// Transmits the segments that Nagle's algorithm holds back at the earlier time `at`. A segment
@@ -439,6 +395,27 @@ impl TcpEndpointState {
     }
 }
 
+/// The keepalive state of one end.
+#[derive(Copy, Clone)]
+pub(super) struct KeepaliveTimer {
+    pub options: Option<TcpKeepalive>,
+    /// The probes sent since `heard_at`.
+    pub unanswered: u8,
+    /// The start of the idle time. It is brought up to date only at a cut and when the timer fires.
+    pub heard_at: Time,
+    /// The time of the pending event, or [`Time::NEVER`].
+    pub fires_at: Time,
+}
+
+impl KeepaliveTimer {
+    pub const OFF: KeepaliveTimer = KeepaliveTimer {
+        options: None,
+        unanswered: 0,
+        heard_at: Time::ZERO,
+        fires_at: Time::NEVER,
+    };
+}
+
 /// The phase of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum TcpState {
@@ -500,6 +477,8 @@ pub(super) struct Connection {
     /// `Some` if the initiator has not set `TCP_NODELAY`.
     pub nagle: Option<NagleState>,
     pub handshake: Handshake,
+    /// Indexed by side.
+    pub keepalive: [KeepaliveTimer; 2],
     /// The next older connection of the path.
     pub previous: u32,
     /// The next newer connection of the path.
@@ -526,6 +505,7 @@ impl Default for Connection {
                 armed: false,
             },
             nagle: None,
+            keepalive: [KeepaliveTimer::OFF; 2],
         }
     }
 }

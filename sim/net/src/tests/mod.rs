@@ -1,9 +1,11 @@
 //! Tests of the network's interface against measurements of Linux 6.18.
 
 mod faults;
+mod keepalive;
 mod nagle;
 mod parcel;
 mod properties;
+mod recovery;
 
 use super::*;
 use rebound_engine::{
@@ -270,8 +272,12 @@ fn a_lost_segment_comes_after_r_and_what_is_behind_it_with_it() {
 
 /// A network that loses the client's n-th segment `losses[n]` times. The SYN is the first.
 fn losing(losses: &[u64]) -> Bench {
+    losing_with(ONE_WAY, losses)
+}
+
+fn losing_with(one_way: Duration, losses: &[u64]) -> Bench {
     let probability = Probability::per_million(1_000);
-    let mut bench = Bench::with(Distribution::Constant(ONE_WAY), probability);
+    let mut bench = Bench::with(Distribution::Constant(one_way), probability);
     let choices = (1..).zip(losses).map(|(number, losses)| {
         let name = format!("c0>a forward-losses 1.{number}");
         (name.parse().expect("a name"), ChoiceValue::Number(*losses))
@@ -301,32 +307,6 @@ fn a_lost_syn_costs_a_second_each() {
             bench.run(),
             [(after + 5, Accepted), (after + 10, Connected)]
         );
-    }
-}
-
-#[test]
-fn three_later_segments_trigger_a_fast_retransmit() {
-    for later in 0..5 {
-        let mut bench = losing(&[0, 1]);
-        let conn = bench.connect();
-        bench.send_at(100, conn, Initiator, 0);
-        for i in 1..=later {
-            bench.send_at(100 + u64::from(i), conn, Initiator, i);
-        }
-        let log = &bench.run()[2..];
-        // A round trip and a one-way delay; with the answer, two round trips.
-        let arrived = if later >= 3 { 115 } else { 315 };
-        let expected: Vec<_> = (0..=later).map(|i| (arrived, Got(Acceptor, i))).collect();
-        assert_eq!(log, expected);
-    }
-    // Too late: more than a round trip later; and lost themselves.
-    for (gap, losses) in [(11, [0, 1, 0, 0, 0]), (1, [0, 1, 1, 0, 0])] {
-        let mut bench = losing(&losses);
-        let conn = bench.connect();
-        for i in 0..4 {
-            bench.send_at(100 + gap * i, conn, Initiator, i as u32);
-        }
-        assert_eq!(bench.run()[2], (315, Got(Acceptor, 0)));
     }
 }
 

@@ -107,6 +107,7 @@ enum Act {
     Loss(u32, u32, u32),
     HostDown(u32, bool, u64),
     Crash(u32, u64),
+    Keepalive(usize, bool),
 }
 
 fn acts() -> impl Strategy<Value = Act> {
@@ -117,6 +118,7 @@ fn acts() -> impl Strategy<Value = Act> {
         12 => (conn.clone(), side).prop_map(|(conn, side)| Act::Send(conn, side)),
         2 => (conn.clone(), side).prop_map(|(conn, side)| Act::Close(conn, side)),
         1 => (conn.clone(), side).prop_map(|(conn, side)| Act::Abort(conn, side)),
+        3 => (conn.clone(), side).prop_map(|(conn, side)| Act::Keepalive(conn, side)),
         1 => conn.prop_map(Act::CutConnection),
         1 => (from.clone(), to.clone()).prop_map(|(from, to)| Act::ResetPath(from, to)),
         1 => (from.clone(), to.clone(), side, lasts.clone())
@@ -184,6 +186,11 @@ fn perform(
                 wire.network.close(sched, now, conn, side);
             } else {
                 wire.network.abort(sched, now, conn, side);
+            }
+        }
+        Act::Keepalive(conn, side) => {
+            if let Some(conn) = pick(conn) {
+                network.set_keepalive(sched, conn, side_of(side), TcpKeepalive::from_secs(1, 1, 2));
             }
         }
         Act::CutConnection(conn) => {
@@ -256,6 +263,7 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
         | Act::Abort(..)
         | Act::CutConnection(_)
         | Act::ResetPath(..)
+        | Act::Keepalive(..)
         | Act::Loss(..) => bench.at(ms, move |wire, sched| {
             perform(act, number, &opened.borrow(), wire, sched);
         }),

@@ -13,6 +13,7 @@ mod event;
 mod expires;
 mod hash_slot;
 mod info_fields;
+mod keepalive;
 mod load_time;
 mod pause;
 mod protocol;

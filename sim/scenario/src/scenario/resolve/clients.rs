@@ -157,6 +157,9 @@ fn resolve_policy(
             );
         }
     }
+    if let Some(Err(why)) = policy.keepalive.map(|keepalive| keepalive.check()) {
+        return Err(FieldError::new(format!("{path}.keepalive"), why));
+    }
     if policy.refresh == Some(Duration::ZERO) {
         bail!(
             format!("{path}.refresh"),

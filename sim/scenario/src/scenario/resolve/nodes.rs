@@ -4,6 +4,7 @@ use super::{FieldError, Result, check, names};
 use crate::scenario::format::{NodeSection, ScenarioFile};
 use crate::scenario::plan::NodePlan;
 use crate::scenario::string_or_object::{BehaviourName, ConfigOverrides};
+use rebound_engine::Duration;
 use rebound_server::text::no_such;
 use rebound_server::valkey::{
     AddressBook, Behaviour, Config, NodeId, Parameter, RedirectLoopGuard,
@@ -135,6 +136,15 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
         check::between(at(parameter.name()), value, 1, max)?;
     }
     check::positive(at(Parameter::ReplTimeout.name()), config.repl_timeout)?;
+    if config.tcp_keepalive != Duration::ZERO && config.tcp_keepalive < Duration::secs(1) {
+        return Err(FieldError::new(
+            at(Parameter::TcpKeepalive.name()),
+            format!(
+                "{} is too short: expected at least 1s, or 0s to turn it off",
+                config.tcp_keepalive
+            ),
+        ));
+    }
     let delays = [
         (
             Parameter::ReplDisklessSyncDelay,

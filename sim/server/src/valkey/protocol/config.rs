@@ -61,6 +61,9 @@ pub struct Config {
     pub dual_channel_replication_enabled: bool,
     /// `timeout`: the idle time after which a connection is closed. Zero means no limit.
     pub timeout: Duration,
+    /// `tcp-keepalive`: the silence after which the kernel probes an accepted connection. It closes
+    /// the connection after as long again without an answer. Zero turns it off.
+    pub tcp_keepalive: Duration,
     /// `maxclients`.
     pub maxclients: u32,
     /// `shutdown-timeout`: the time for which `SHUTDOWN` waits for lagging replicas.
@@ -127,6 +130,7 @@ impl Default for Config {
             primaryauth: false,
             dual_channel_replication_enabled: false,
             timeout: Duration::ZERO,
+            tcp_keepalive: Duration::secs(300),
             maxclients: 10_000,
             shutdown_timeout: Duration::secs(10),
             service_time: Duration::micros(5),
@@ -276,6 +280,7 @@ parameters! {
     ClusterRequireFullCoverage "cluster-require-full-coverage" cluster_require_full_coverage YesNo;
     ClusterAllowReadsWhenDown "cluster-allow-reads-when-down" cluster_allow_reads_when_down YesNo;
     ReplicaPriority "replica-priority" replica_priority Number(0, i32::MAX as u32);
+    TcpKeepalive "tcp-keepalive" tcp_keepalive Seconds(0);
 }
 
 impl Parameter {

@@ -135,6 +135,7 @@ impl Server {
             run_id: _,
             replid_count: _,
             published: _,
+            fan_out_limit: _,
             dropped: _,
         } = self;
         link.forget();

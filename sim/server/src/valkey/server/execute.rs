@@ -457,7 +457,9 @@ impl Server {
                 tag: RequestTag::PUSHED,
                 reply: Reply::Published(message),
             };
-            turn.effects.push(Effect::Send(slot, message));
+            if turn.effects.len() <= self.fan_out_limit {
+                turn.effects.push(Effect::Send(slot, message));
+            }
             receivers += 1;
         }
         receivers

@@ -141,6 +141,8 @@ pub struct Server {
     replid_count: u32,
     /// The number of messages published on this node in the run.
     published: u32,
+    /// See [`limit_fan_out`](Self::limit_fan_out).
+    fan_out_limit: usize,
     dropped: Vec<DroppedWrites>,
 }
 
@@ -192,6 +194,7 @@ impl Server {
             run_id: RunId::default(),
             replid_count: 0,
             published: 0,
+            fan_out_limit: usize::MAX,
             dropped: Vec::new(),
         }
     }
@@ -261,6 +264,13 @@ impl Server {
             + memory::of_list::<Input>(self.inbox.len())
             + memory::of_list::<ServerClient>(self.clients.len())
             + memory::of_list::<ConnSlot>(waiting + self.subscribers.len() + self.watched.len())
+    }
+
+    /// Bounds the memory of a turn, in which each of many publishers can reach each of many
+    /// subscribers. While the buffer holds more than `effects`, subscribers are sent nothing, so the
+    /// driver must end the run after such a turn.
+    pub fn limit_fan_out(&mut self, effects: usize) {
+        self.fan_out_limit = effects;
     }
 
     /// Returns the time of the next timer, at which the server needs a turn even without input.

@@ -1,0 +1,57 @@
+//! The socket options of TCP keepalive.
+
+use rebound_net::TcpKeepalive;
+use rustix::io::Errno;
+
+/// The options as levels and names of `setsockopt`.
+pub(super) const SO_KEEPALIVE: (u32, u32) = (1, 9);
+pub(super) const TCP_KEEPIDLE: (u32, u32) = (6, 4);
+pub(super) const TCP_KEEPINTVL: (u32, u32) = (6, 5);
+pub(super) const TCP_KEEPCNT: (u32, u32) = (6, 6);
+
+/// The values that a socket has for these options. Times are in seconds.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct KeepaliveSocketOptions {
+    enabled: bool,
+    idle: u32,
+    interval: u32,
+    count: u32,
+}
+
+impl Default for KeepaliveSocketOptions {
+    /// Returns Linux's defaults (`tcp_keepalive_time`, `_intvl` and `_probes`).
+    fn default() -> Self {
+        KeepaliveSocketOptions {
+            enabled: false,
+            idle: 7_200,
+            interval: 75,
+            count: 9,
+        }
+    }
+}
+
+impl KeepaliveSocketOptions {
+    /// Sets one of the options. A value outside Linux's bounds changes nothing.
+    pub(super) fn set(&mut self, option: (u32, u32), value: u32) -> Result<(), Errno> {
+        let mut new = *self;
+        match option {
+            SO_KEEPALIVE => new.enabled = value != 0,
+            TCP_KEEPIDLE => new.idle = value,
+            TCP_KEEPINTVL => new.interval = value,
+            TCP_KEEPCNT => new.count = value,
+            _ => return Err(Errno::NOPROTOOPT),
+        }
+        new.timers().ok_or(Errno::INVAL)?;
+        *self = new;
+        Ok(())
+    }
+
+    fn timers(self) -> Option<TcpKeepalive> {
+        TcpKeepalive::from_secs(self.idle.into(), self.interval.into(), self.count)
+    }
+
+    /// Returns the timers if keepalive is on.
+    pub(super) fn effective(self) -> Option<TcpKeepalive> {
+        self.timers().filter(|_| self.enabled)
+    }
+}

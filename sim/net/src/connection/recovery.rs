@@ -1,0 +1,109 @@
+//! Loss recovery ahead of the retransmission timeout: RACK and the tail loss probe (RFC 8985).
+//!
+//! A segment's losses are drawn when it is sent, and it is scheduled as if only timeouts resent it.
+//! Each later segment can bring that schedule forward. After a timeout the congestion window is one
+//! segment (RFC 5681), so later segments no longer help.
+
+use super::{Connection, PipeItems, SegmentTiming};
+use crate::types::{Direction, TcpTimers};
+use rebound_engine::{Duration, Time};
+
+/// The tail loss probe's wait beyond two round trips, if several segments are unacknowledged. Linux
+/// adds 2 ms and rounds up to its timer ticks (`tcp_schedule_loss_probe`); 7 ms were measured.
+const PROBE_SLACK: Duration = Duration::millis(7);
+
+impl SegmentTiming {
+    fn round_trip(&self) -> Duration {
+        self.latency.times(2)
+    }
+
+    /// Returns the transmission from which the timeouts count.
+    fn timer_start(&self) -> Time {
+        self.first_at + Duration::micros(self.timer_start_micros.into())
+    }
+
+    /// Returns whether it is still missing at `at`, and its timeout has passed.
+    fn has_timed_out(&self, at: Time, timers: &TcpTimers) -> bool {
+        self.transmitted_at > at
+            && at >= self.timer_start() + timers.retransmission(self.latency, 1)
+    }
+
+    /// Moves the next retransmission forward to `at`, and returns whether that is earlier. If it is
+    /// lost too, the timeouts count from there.
+    fn retransmit(&mut self, at: Time, timers: &TcpTimers) -> bool {
+        let timeout = self.timer_start() + timers.retransmission(self.latency, 1);
+        if at >= timeout.min(self.transmitted_at) {
+            return false;
+        }
+        if self.losses == 1 {
+            self.transmitted_at = at;
+        } else {
+            let Ok(micros) = u32::try_from(at.since(self.first_at).as_nanos().div_ceil(1_000))
+            else {
+                return false;
+            };
+            self.timer_start_micros = micros;
+            self.losses -= 1;
+            self.transmitted_at =
+                self.timer_start() + timers.retransmission(self.latency, self.losses.into());
+        }
+        self.arrives_at = self.transmitted_at + self.latency;
+        true
+    }
+}
+
+impl Connection {
+    /// Applies the effect of a `new` segment, which is not in the pipe yet, on those that were lost
+    /// before it. Returns whether a delivery time changed.
+    #[cold]
+    pub(crate) fn recover_losses<M>(
+        &mut self,
+        items: &mut PipeItems<M>,
+        direction: Direction,
+        new: &mut SegmentTiming,
+        timers: &TcpTimers,
+    ) -> bool {
+        // Both mechanisms need an acknowledgement.
+        if self.pipes.iter().any(|pipe| pipe.cut || pipe.clogged) {
+            return false;
+        }
+        let pipe = &mut self.pipes[direction.index()];
+        let (Some(oldest), Some(newest)) = (pipe.front(items), pipe.back(items)) else {
+            return false;
+        };
+        if oldest.timing.has_timed_out(new.first_at, timers) {
+            return false;
+        }
+        let round_trip = new.round_trip();
+        if new.losses > 0 {
+            // The probe resends the last segment. If that is the only one missing, the probe waits
+            // as long as the timeout.
+            let probe_at = new.first_at + round_trip.times(2) + PROBE_SLACK;
+            let last_loss = new.losses == 1;
+            if !(newest.deliver_at > probe_at && new.retransmit(probe_at, timers) && last_loss) {
+                return false;
+            }
+        }
+        // RACK: a segment is lost once a later transmission is acknowledged, and a round trip and
+        // the reordering window of a quarter of one have passed.
+        let patience = round_trip + Duration(round_trip.as_nanos() / 4);
+        let acknowledged_at = new.transmitted_at + round_trip;
+        let (mut changed, mut until) = (false, Time::ZERO);
+        items.for_each(pipe.first, |item| {
+            let lost = &mut item.timing;
+            if lost.losses == 0 {
+                return;
+            }
+            if !lost.is_stuck() && lost.timer_start() <= new.transmitted_at {
+                let detected_at = acknowledged_at.max(lost.timer_start() + patience);
+                changed |= lost.retransmit(detected_at, timers);
+            }
+            until = until.max(lost.transmitted_at);
+        });
+        pipe.recovering_until = until;
+        if changed {
+            pipe.recompute_delivery(items);
+        }
+        changed
+    }
+}

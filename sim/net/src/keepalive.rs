@@ -1,0 +1,176 @@
+//! TCP keepalive, after Linux's `tcp_keepalive_timer`.
+//!
+//! On a healthy connection every probe is answered and changes nothing, so no timer runs. It starts
+//! when the path is cut or the peer forgets the connection, in the phase that it would have had,
+//! and stops with the first answer. Probes pass clogs, and random loss does not affect them.
+
+use crate::connection::{Connection, KeepaliveTimer, PipeItems, PipePayload, TcpPipe, TcpState};
+use crate::network::Network;
+use crate::types::{ConnId, ConnectionSide, NetEvent, NetworkNotification, TcpKeepalive};
+use rebound_engine::{Duration, Scheduler, Time};
+
+impl Connection {
+    /// Returns whether `side` has the connection, and keepalive on it.
+    fn probes(&self, side: ConnectionSide) -> Option<TcpKeepalive> {
+        let end = &self.ends[side.index()];
+        let connected = self.phase == TcpState::Established
+            || (self.phase == TcpState::Accepted && side == ConnectionSide::Acceptor);
+        let options = self.keepalive[side.index()].options;
+        options.filter(|_| connected && !end.done && !end.forgotten)
+    }
+
+    fn is_cut(&self) -> bool {
+        self.pipes.iter().any(|pipe| pipe.cut)
+    }
+
+    /// Returns whether a probe from `side` would be acknowledged.
+    fn answers_probes_of(&self, side: ConnectionSide) -> bool {
+        !self.is_cut() && !self.ends[side.other().index()].forgotten
+    }
+
+    /// Restarts the idle time of `side` at the latest data or ACK that got through to it. It reads
+    /// the pipes, so that sending and receiving need not know of keepalive.
+    pub(super) fn note_traffic<M>(
+        &mut self,
+        items: &PipeItems<M>,
+        side: ConnectionSide,
+        now: Time,
+    ) {
+        let latest = |pipe: &TcpPipe| {
+            let waits = pipe
+                .front(items)
+                .is_some_and(|item| item.timing.is_stuck() || item.timing.transmitted_at > now);
+            if pipe.cut || waits {
+                Time::ZERO
+            } else {
+                pipe.last_sent_at.min(now)
+            }
+        };
+        let mut heard_at = latest(&self.pipes[side.other().sends().index()]);
+        if self.answers_probes_of(side) {
+            heard_at = heard_at.max(latest(&self.pipes[side.sends().index()]));
+        }
+        let timer = &mut self.keepalive[side.index()];
+        if heard_at > timer.heard_at {
+            (timer.heard_at, timer.unanswered) = (heard_at, 0);
+        }
+    }
+}
+
+impl<M: Copy> Network<M> {
+    /// Turns keepalive on or off at one end (`SO_KEEPALIVE`). The idle time counts from this call,
+    /// or from the end of the handshake if that is later.
+    ///
+    /// An end whose probes go unanswered receives [`TimedOut`](crate::CloseReason::TimedOut). One
+    /// whose peer has forgotten the connection receives a reset.
+    pub fn set_keepalive<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        conn: ConnId,
+        side: ConnectionSide,
+        options: Option<TcpKeepalive>,
+    ) {
+        if let Some(index) = self.live(conn) {
+            self.connections[index].keepalive[side.index()].options = options;
+            self.restart_keepalive(sched, index, side);
+        }
+    }
+
+    /// Starts the idle time of `side` anew.
+    pub(super) fn restart_keepalive<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        index: usize,
+        side: ConnectionSide,
+    ) {
+        let timer = &mut self.connections[index].keepalive[side.index()];
+        *timer = KeepaliveTimer {
+            options: timer.options,
+            heard_at: sched.now(),
+            ..KeepaliveTimer::OFF
+        };
+        self.arm_keepalive(sched, index, side);
+    }
+
+    /// Starts the timer of `side` if its next probe would not be acknowledged.
+    pub(super) fn arm_keepalive<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        index: usize,
+        side: ConnectionSide,
+    ) {
+        let connection = &mut self.connections[index];
+        let Some(options) = connection.probes(side) else {
+            return;
+        };
+        if connection.answers_probes_of(side) {
+            return;
+        }
+        let timer = &mut connection.keepalive[side.index()];
+        if timer.fires_at == Time::NEVER {
+            // Until now, a probe was answered after each idle time.
+            let (quiet, idle) = (sched.now().since(timer.heard_at), options.idle());
+            timer.heard_at += Duration(quiet.0 - quiet.0 % idle.0);
+            let at = timer.heard_at + idle;
+            self.schedule_keepalive(sched, index, side, at);
+        }
+    }
+
+    fn schedule_keepalive<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        index: usize,
+        side: ConnectionSide,
+        at: Time,
+    ) {
+        self.connections[index].keepalive[side.index()].fires_at = at;
+        sched.schedule(at, NetEvent::RetriesOver(self.id(index), side).into());
+    }
+
+    /// Handles the timer of `side`: waits, probes or gives up.
+    #[cold]
+    pub(super) fn keepalive_fires<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        index: usize,
+        side: ConnectionSide,
+    ) -> Option<NetworkNotification> {
+        let (now, out) = (sched.now(), side.sends().index());
+        let connection = &mut self.connections[index];
+        connection.keepalive[side.index()].fires_at = Time::NEVER;
+        let options = connection.probes(side)?;
+        connection.note_traffic(&self.items, side, now);
+        let (is_cut, answered) = (connection.is_cut(), connection.answers_probes_of(side));
+        let retransmits = connection.pipes[out].oldest_unacknowledged(&self.items) != Time::NEVER;
+        let timer = &mut connection.keepalive[side.index()];
+        let next = if retransmits {
+            // Unacknowledged data is a matter for the retransmission timer.
+            now + options.idle()
+        } else if now < timer.heard_at + options.idle() {
+            timer.heard_at + options.idle()
+        } else if timer.unanswered >= options.count() {
+            // Linux sends one reset, and does not repeat it.
+            if !connection.pipes[out].cut {
+                self.transmit(sched, now, index, side, PipePayload::Rst);
+            }
+            return self.time_out(sched, index, side);
+        } else if is_cut {
+            timer.unanswered += 1;
+            now + options.interval()
+        } else if answered {
+            (timer.heard_at, timer.unanswered) = (now, 0);
+            return None;
+        } else {
+            // The answer overtakes a reset that still waits for its retransmission.
+            let arrives_at = now + connection.handshake.latencies[out];
+            let back = &mut connection.pipes[side.other().sends().index()];
+            self.in_flight -= back.lose_unsent(&mut self.items, now) as u64;
+            self.transmit(sched, arrives_at, index, side.other(), PipePayload::Rst);
+            return None;
+        };
+        if !answered {
+            self.schedule_keepalive(sched, index, side, next);
+        }
+        None
+    }
+}
