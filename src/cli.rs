@@ -72,6 +72,7 @@ pub enum CliCommand {
     /// List the built-in scenarios by topic, or print one to edit
     Scenarios(scenarios::Arguments),
     /// List the server versions and remedies that can be simulated
+    #[command(alias = "behaviors")]
     Behaviours(behaviours::Arguments),
     /// List the client libraries that can be simulated
     Policies(policies::Arguments),

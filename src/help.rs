@@ -21,6 +21,7 @@ const GROUPS: &[(&str, &[&str])] = &[
 const EXAMPLES: &[&str] = &[
     "run handover-slow",
     "run my-scenario.json --behaviour 9.1 --seed 7",
+    "run clean-failover --set repl-timeout=10 --set command_timeout=500ms",
     "sweep clean-failover --seeds 0..1000",
     "sweep anything --swarm --seeds 0..100 --keep finds",
     "compare handover-slow --seeds 0..20 --behaviours 8.0.0-rc1,8.0.1",

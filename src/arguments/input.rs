@@ -4,11 +4,12 @@ use std::io::Read;
 use std::path::Path;
 
 use rebound_batch::stored::{CheckpointReport, inspect, is_checkpoint};
-use rebound_sim::scenario::{nearest, reword_serde_error};
+use rebound_sim::scenario::{decode_text, nearest, resembles_scenario, reword_serde_error};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::arguments::session;
+use crate::arguments::stdin::{self, MAX_BYTES};
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
@@ -51,14 +52,12 @@ pub enum ReportInput {
     Document(ReportDocument),
 }
 
-const MAX_BYTES: u64 = 256 << 20;
-
 /// Reads `path`, or standard input for `-`.
 ///
 /// # Errors
 /// If it is neither a result nor a scenario. The message says what it is instead.
 pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
-    let piped = path == Path::new("-");
+    let piped = path == Path::new(stdin::ARGUMENT);
     if path.is_dir() {
         return Ok(ReportInput::Folder);
     }
@@ -94,26 +93,27 @@ fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInpu
             MAX_BYTES >> 20
         )));
     }
-    match recognise(&bytes) {
-        Ok(ReportInput::Scenario) if piped => Err(Failure::usage(
-            "standard input is a scenario: pass its file instead, because the page needs a path \
-             for its replay commands",
-        )),
-        Ok(found) => Ok(found),
-        Err(message) => Err(Failure::usage(format!("{name} {message}"))),
-    }
+    let text = decode_text(&bytes);
+    recognise(text.as_ref().map_or(&bytes, |text| text.as_bytes())).or_else(|message| {
+        // Results are strict JSON, so any other syntax is for the scenario's loader to judge.
+        let extension = path.extension().and_then(|it| it.to_str());
+        if matches!(extension, Some("jsonc" | "yaml" | "yml"))
+            || text.is_ok_and(|text| resembles_scenario(text.trim_start_matches('\u{feff}')))
+        {
+            return Ok(ReportInput::Scenario);
+        }
+        Err(Failure::usage(format!("{name} {message}")))
+    })
 }
 
 fn read(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
     if piped {
-        std::io::stdin()
-            .take(MAX_BYTES + 1)
-            .read_to_end(&mut bytes)?;
-    } else {
-        let file = std::fs::File::open(path)?;
-        file.take(MAX_BYTES + 1).read_to_end(&mut bytes)?;
+        return stdin::bytes()
+            .map(<[u8]>::to_vec)
+            .map_err(std::io::Error::other);
     }
+    let (file, mut bytes) = (std::fs::File::open(path)?, Vec::new());
+    file.take(MAX_BYTES + 1).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 

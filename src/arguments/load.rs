@@ -3,12 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::scenario::{self, Plan, ScenarioError, nearest};
+use rebound_sim::scenario::{
+    self, Plan, SCENARIO_EXTENSIONS, ScenarioError, ScenarioOverride, nearest,
+};
 use rebound_sim::valkey::Behaviour;
 
-use super::session;
+use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
+use crate::output::print_message;
 
 /// The directory that is searched first for a scenario given by its bare name.
 pub const SCENARIO_DIRECTORY: &str = "scenarios";
@@ -20,9 +23,10 @@ pub const SCENARIO_DIRECTORY: &str = "scenarios";
 pub fn load(
     scenario: &Path,
     behaviour: Option<&str>,
+    overrides: &OverrideArguments,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let behaviour = behaviour.map(behaviour_named).transpose()?;
-    let plan = load_plan(scenario)?;
+    let plan = load_plan(scenario, overrides)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     check_runnable(&plan, behaviour)?;
     Ok((plan, behaviour))
@@ -32,17 +36,40 @@ pub fn load(
 ///
 /// # Errors
 /// If the file is missing or has a mistake.
-pub fn load_plan(scenario: &Path) -> Result<Arc<Plan>, Failure> {
+pub fn load_plan(scenario: &Path, overrides: &OverrideArguments) -> Result<Arc<Plan>, Failure> {
     let plan = ScenarioSource::resolve_scenario(scenario)?.load();
-    plan.map(Arc::new)
-        .map_err(|error| Failure::usage(error.to_string()))
+    let plan = plan.map_err(|errors| report_all(errors.iter().map(ToString::to_string)))?;
+    overrides.apply(&plan).map(Arc::new)
 }
 
-/// Checks that the model is not asked to run a step that only real servers have.
+/// Prints all `messages` but the last, and returns the last as the failure that ends the program.
+pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
+    let last = messages.reduce(|earlier, later| {
+        print_message(&earlier);
+        later
+    });
+    Failure::usage(last.unwrap_or_default())
+}
+
+/// Checks that the model has the setting of each override.
+///
+/// # Errors
+/// A message that names the first one that it lacks.
+pub fn check_modelled(overrides: &[ScenarioOverride]) -> Result<(), Failure> {
+    (overrides
+        .iter()
+        .try_for_each(ScenarioOverride::check_modelled))
+    .map_err(|why| Failure::usage(format!("--set: {why}")))
+}
+
+/// Checks that the model is not asked for a step or a setting that only real servers have.
 ///
 /// # Errors
 /// A message that names the step.
 pub fn check_runnable(plan: &Plan, behaviour: &Behaviour) -> Result<(), Failure> {
+    if behaviour.binaries().is_none() {
+        check_modelled(&plan.overrides)?;
+    }
     match plan.needs_real_servers() {
         Some(place) if behaviour.binaries().is_none() => Err(Failure::usage(format!(
             "{}: {place}: the model has no logs, files or wall clock; run this scenario with --server PATH",
@@ -59,11 +86,14 @@ pub enum ScenarioSource {
     File(PathBuf),
     /// A scenario of the built-in library.
     BuiltIn(BuiltInScenario),
+    /// `-`.
+    StandardInput,
 }
 
 impl ScenarioSource {
     /// Resolves an argument. A bare `NAME` is the first that exists of `NAME`,
-    /// `scenarios/NAME.json`, `NAME.json` and the built-in scenario.
+    /// `scenarios/NAME.json`, `NAME.json` and the built-in scenario. The other
+    /// [`SCENARIO_EXTENSIONS`] follow `.json`.
     ///
     /// An argument with a directory or a `.json` suffix never resolves to a built-in scenario. Its
     /// author means a file, and running another scenario would hide a wrong working directory.
@@ -71,6 +101,9 @@ impl ScenarioSource {
     /// # Errors
     /// If nothing matches: a message with the nearest name.
     pub fn resolve(argument: &Path) -> Result<ScenarioSource, Failure> {
+        if argument == Path::new(stdin::ARGUMENT) {
+            return Ok(ScenarioSource::StandardInput);
+        }
         // A directory, such as one with the results of a scenario, must not shadow the scenario.
         if argument.exists() && !argument.is_dir() {
             return Ok(ScenarioSource::File(argument.to_owned()));
@@ -85,7 +118,14 @@ impl ScenarioSource {
         } else {
             vec![parent]
         };
-        let mut files = directories.iter().map(|directory| json_in(directory, stem));
+        let extensions = if stem == name {
+            &SCENARIO_EXTENSIONS[..]
+        } else {
+            &["json"]
+        };
+        let mut files = directories.iter().flat_map(|directory| {
+            (extensions.iter()).map(move |extension| directory.join(format!("{stem}.{extension}")))
+        });
         if let Some(file) = files.find(|file| file.exists()) {
             return Ok(ScenarioSource::File(file));
         }
@@ -98,7 +138,7 @@ impl ScenarioSource {
         Err(Failure::usage(format!(
             "{}: there is no such file{}",
             argument.display(),
-            suggest(stem, &directories)
+            suggest(stem_of(&name).unwrap_or(stem), &directories)
         )))
     }
 
@@ -111,24 +151,44 @@ impl ScenarioSource {
             ScenarioSource::File(file) if session::is_session(&file) => {
                 Err(session::needs_scenario(&file.to_string_lossy(), "this"))
             }
-            source @ (ScenarioSource::File(_) | ScenarioSource::BuiltIn(_)) => Ok(source),
+            source @ (ScenarioSource::File(_)
+            | ScenarioSource::BuiltIn(_)
+            | ScenarioSource::StandardInput) => Ok(source),
         }
     }
 
     /// Reads and validates the scenario.
     ///
     /// # Errors
-    /// If the file cannot be read or is invalid.
-    pub fn load(&self) -> Result<Plan, ScenarioError> {
+    /// Every mistake, if the file cannot be read or is invalid.
+    pub fn load(&self) -> Result<Plan, Vec<ScenarioError>> {
         match self {
-            ScenarioSource::File(file) => scenario::load(file),
-            ScenarioSource::BuiltIn(built_in) => built_in.load(),
+            ScenarioSource::File(file) => scenario::load_with_all_errors(file),
+            ScenarioSource::BuiltIn(built_in) => built_in.load().map_err(|error| vec![error]),
+            ScenarioSource::StandardInput => load_standard_input(),
         }
     }
 }
 
-fn json_in(directory: &Path, stem: &str) -> PathBuf {
-    directory.join(format!("{stem}.json"))
+fn load_standard_input() -> Result<Plan, Vec<ScenarioError>> {
+    const NAME: &str = "standard input";
+    let bytes = stdin::bytes().map_err(|why| {
+        vec![ScenarioError {
+            file: NAME.to_owned(),
+            position: None,
+            path: String::new(),
+            message: format!("cannot be read: {why}"),
+        }]
+    })?;
+    let mut plan = scenario::read_with_all_errors(bytes, NAME)?;
+    stdin::ARGUMENT.clone_into(&mut plan.path);
+    Ok(plan)
+}
+
+/// Returns a file name without its extension, if that is a scenario's.
+fn stem_of(name: &str) -> Option<&str> {
+    let (stem, extension) = name.rsplit_once('.')?;
+    SCENARIO_EXTENSIONS.contains(&extension).then_some(stem)
 }
 
 /// Returns the end of a "no such file" message: the nearest file or built-in scenario, if any.
@@ -138,12 +198,12 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
         let entries = Path::new(".").join(directory).read_dir();
         let entries = entries.into_iter().flatten().flatten();
         let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-        let mut stems: Vec<String> = names
-            .filter_map(|name| Some(name.strip_suffix(".json")?.to_owned()))
+        let mut stems: Vec<(String, PathBuf)> = names
+            .filter_map(|name| Some((stem_of(&name)?.to_owned(), directory.join(&name))))
             .collect();
         // Directory order is arbitrary, and ties go to the first candidate.
         stems.sort_unstable();
-        files.extend(stems.into_iter().map(|stem| (stem, *directory)));
+        files.extend(stems);
     }
     let mut candidates: Vec<&str> = files.iter().map(|(stem, _)| stem.as_str()).collect();
     candidates.extend(BuiltInScenario::names());
@@ -151,7 +211,7 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
         return "; `rebound scenarios` lists the built-in scenarios".to_owned();
     };
     match files.iter().find(|(stem, _)| stem == near) {
-        Some((_, directory)) => format!(" (nearest: {})", json_in(directory, near).display()),
+        Some((_, file)) => format!(" (nearest: {})", file.display()),
         None => format!(" (nearest: the built-in scenario {near})"),
     }
 }

@@ -6,18 +6,22 @@ pub mod ci;
 pub mod input;
 mod jobs;
 mod load;
+mod overrides;
 mod run;
 mod seeds;
 mod servers;
 pub mod session;
+mod stdin;
 pub mod stored;
 mod window;
 
 pub use checks::check_parser;
 pub use jobs::JobsArgument;
 pub use load::{
-    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_runnable, load, load_plan,
+    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_modelled, check_runnable, load,
+    load_plan, report_all,
 };
+pub use overrides::OverrideArguments;
 pub use run::{BehaviourArgument, RunArguments, SeededRunArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range};
 pub use servers::{ServerArguments, TargetArguments};

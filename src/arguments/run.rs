@@ -9,16 +9,18 @@ use rebound_sim::results::RecordedChoices;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::{behaviour_named, load};
-use super::{TargetArguments, session};
+use super::{OverrideArguments, TargetArguments, session};
 use crate::exit::Failure;
 use crate::output::print_message;
 
-/// `--behaviour`, for commands that cannot run real servers.
+/// `--behaviour` and `--set`, for commands that cannot run real servers.
 #[derive(Args, Clone)]
 pub struct BehaviourArgument {
     /// The server version to simulate, such as 9.1 or 9.1+target-holds [default: the scenario's]
     #[arg(long, value_name = "NAME", alias = "behavior")]
     pub behaviour: Option<String>,
+    #[command(flatten)]
+    pub overrides: OverrideArguments,
 }
 
 impl BehaviourArgument {
@@ -31,7 +33,7 @@ impl BehaviourArgument {
 /// The arguments of a run, except for its seed.
 #[derive(Args)]
 pub struct RunArguments {
-    /// A scenario file, or the name of a built-in scenario
+    /// A scenario file in JSON or YAML, - for standard input, or the name of a built-in scenario
     pub scenario: PathBuf,
     #[command(flatten)]
     pub behaviour: TargetArguments,
@@ -70,7 +72,7 @@ impl RunArguments {
         }
         let mut target = self.behaviour.clone();
         target.servers.stop_at = self.stop_at;
-        let (plan, behaviour) = load(&self.scenario, target.name()?)?;
+        let (plan, behaviour) = load(&self.scenario, target.name()?, &target.overrides)?;
         let mut case = RunSpec::new(plan, behaviour, seed.unwrap_or(RunArguments::DEFAULT_SEED));
         if let Some(path) = &self.schedule {
             case.schedule = Some(read_schedule(path, &case)?);
@@ -90,6 +92,9 @@ impl RunArguments {
                 &case,
                 &format!("a behaviour other than {}", case.behaviour.name),
             )?;
+        }
+        if self.behaviour.overrides.is_given() {
+            session::reject(&case, "--set")?;
         }
         if self.schedule.is_some() {
             session::reject(&case, "--schedule")?;

@@ -50,7 +50,7 @@ pub fn parse_seed_range(text: &str) -> Result<SeedRange, String> {
 /// The seed options of a command that can be resumed and sharded.
 #[derive(Args)]
 pub struct SeedArguments {
-    /// The seeds; B is excluded. random:N picks N fresh seeds
+    /// The seeds; B is excluded. N means 0..N, and random:N picks N fresh seeds
     #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: SeedRange,
     /// Keep a checkpoint in this file, and continue from it if it exists

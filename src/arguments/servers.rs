@@ -10,6 +10,7 @@ use rebound_engine::{Duration, Time};
 use rebound_host::{DebuggerBreakpoint, ServerBinarySelection};
 use rebound_sim::valkey::Behaviour;
 
+use super::OverrideArguments;
 use super::load::behaviour_named;
 use crate::exit::Failure;
 use crate::interrupts;
@@ -167,6 +168,8 @@ pub struct TargetArguments {
         conflicts_with = "servers"
     )]
     pub behaviour: Option<String>,
+    #[command(flatten)]
+    pub overrides: OverrideArguments,
     #[command(flatten)]
     pub servers: ServerArguments,
 }

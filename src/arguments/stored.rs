@@ -27,6 +27,7 @@ pub fn find_scenario(scenario: ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Err
         Err(error) => error,
     };
     let built_in = BuiltInScenario::find(scenario.name).and_then(|built_in| built_in.load().ok());
+    let built_in = built_in.and_then(|plan| scenario.apply_overrides(&plan).ok());
     let plan = built_in.filter(|plan| scenario.matches(plan));
     if plan.is_none() && !scenario.path.is_empty() {
         print_message(&format!(

@@ -38,6 +38,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let (plan, behaviour) = load(
         &arguments.scenario,
         arguments.behaviour.behaviour.as_deref(),
+        &arguments.behaviour.overrides,
     )?;
     let title = plan.name.clone();
     let seeds = match arguments.seed {

@@ -9,7 +9,7 @@ use rebound_explore::{
     ExploreReport, RequestedBounds, SearchLimit, browse,
 };
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::shell_path;
+use rebound_sim::scenario::{portable_file_name, shell_path};
 
 use crate::arguments::{BehaviourArgument, JobsArgument, check_parser, load};
 use crate::exit::{Exit, Failure};
@@ -62,6 +62,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let (plan, behaviour) = load(
         &arguments.scenario,
         arguments.behaviour.behaviour.as_deref(),
+        &arguments.behaviour.overrides,
     )?;
     let options = ExploreOptions {
         plan,
@@ -108,7 +109,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
 /// Returns the file name for a counterexample to `check`.
 fn file_name(report: &ExploreReport, check: CheckId) -> String {
-    format!("{}-{}.json", report.scenario, check.name())
+    format!(
+        "{}-{}.json",
+        portable_file_name(&report.scenario),
+        check.name()
+    )
 }
 
 fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {

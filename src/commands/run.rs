@@ -133,7 +133,7 @@ fn next_command(case: &RunSpec, report: &RunReport) -> Option<String> {
     if case.schedule.is_some() || case.plan.visit.is_some() {
         return None;
     }
-    let (path, behaviour) = (shell_path(&case.plan.path), case.behaviour.options());
+    let (path, behaviour) = (case.plan.arguments(), case.behaviour.options());
     let run = format!("{path} --seed {} {behaviour}", case.seed);
     match report.verdict {
         Verdict::Flagged => Some(format!(

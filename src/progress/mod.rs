@@ -12,7 +12,7 @@ use rebound_batch::{
     SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
-use rebound_sim::scenario::escape;
+use rebound_sim::scenario::{ScenarioOverride, escape};
 use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;
@@ -109,6 +109,7 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
 pub fn check(
     options: &CheckOptions,
     servers: Option<&'static Behaviour>,
+    overrides: &[ScenarioOverride],
     out: &Output,
 ) -> Result<CheckResults, CheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
@@ -121,10 +122,7 @@ pub fn check(
         (0, progress.judged as u64)
     };
     let mut observer = ProgressObserver::new(out.progress(0, template), &show);
-    match servers {
-        Some(servers) => rebound_batch::check::check_real_servers(options, servers, &mut observer),
-        None => rebound_batch::check(options, &mut observer),
-    }
+    rebound_batch::check::check_with_overrides(options, servers, overrides, &mut observer)
 }
 
 /// Drives a progress bar, and clears it on drop.

@@ -26,6 +26,7 @@ mod reports;
 mod serve;
 mod shards;
 mod since;
+mod spellings;
 mod states;
 mod stories;
 mod swarm;

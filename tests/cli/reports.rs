@@ -170,13 +170,6 @@ fn standard_input_is_read() {
         ended.stderr
     );
     assert!(lab.read("page.html").contains("2 of 2 seeds done"));
-    let ended = lab.shell(&format!("rebound report - < {SLOW}"));
-    assert_eq!(ended.code, 2);
-    assert!(
-        ended
-            .stderr
-            .contains("standard input is a scenario: pass its file")
-    );
 }
 
 /// Reports without the fields that later builds added are still read.

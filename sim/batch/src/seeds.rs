@@ -24,7 +24,13 @@ impl FromStr for Seeds {
 
     fn from_str(text: &str) -> Result<Seeds, String> {
         let Some((from, to)) = text.split_once("..") else {
-            return Err("expected A..B, such as 0..1000 (B itself is excluded)".to_owned());
+            return match text.parse() {
+                Ok(count @ 1..) => Ok(Seeds(0..count)),
+                Ok(0) | Err(_) => Err(
+                    "expected A..B, such as 0..1000 (B itself is excluded), or a number of seeds"
+                        .to_owned(),
+                ),
+            };
         };
         let number = |text: &str| {
             text.parse::<u64>().map_err(|_| {

@@ -100,73 +100,102 @@ impl Sub for Duration {
     }
 }
 
-/// The units of durations in scenarios and in output, longest first.
-const UNITS: [(&str, u64); 5] = [
-    ("m", 60_000_000_000),
+/// The units of durations in output, longest first.
+const UNITS: [(&str, u64); 4] = [
     ("s", 1_000_000_000),
     ("ms", 1_000_000),
     ("us", 1_000),
     ("ns", 1),
 ];
 
+/// Returns the nanoseconds of a unit in any case. The two micro signs are U+00B5 and U+03BC.
+fn unit_nanos(unit: &str) -> Option<u64> {
+    Some(match &*unit.to_ascii_lowercase() {
+        "h" | "hr" | "hrs" | "hour" | "hours" => 3_600_000_000_000,
+        "m" | "min" | "mins" | "minute" | "minutes" => 60_000_000_000,
+        "s" | "sec" | "secs" | "second" | "seconds" => 1_000_000_000,
+        "ms" | "msec" | "millis" | "millisecond" | "milliseconds" => 1_000_000,
+        "us" | "\u{b5}s" | "\u{3bc}s" | "usec" | "microsecond" | "microseconds" => 1_000,
+        "ns" | "nsec" | "nanosecond" | "nanoseconds" => 1,
+        _ => return None,
+    })
+}
+
+/// The end of a message about a duration that overflows.
+const TOO_LONG: &str = "is longer than a run can be";
+
+/// Returns the nanoseconds in a decimal `number` of `scale` nanoseconds. An error is the end of a
+/// sentence about the duration.
+fn scaled(number: &str, unit: &str, scale: u64) -> Result<u64, String> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    if number.is_empty() || fraction.contains('.') || number.ends_with('.') {
+        return Err(format!(
+            "has no readable number before its unit: expected for example \"1.5{unit}\""
+        ));
+    }
+    let whole: u64 = format!("0{whole}").parse().map_err(|_| TOO_LONG)?;
+    let mut nanos = whole.checked_mul(scale).ok_or(TOO_LONG)?;
+    let mut place = scale;
+    for digit in fraction.bytes() {
+        if !place.is_multiple_of(10) {
+            return Err("is finer than a nanosecond".to_owned());
+        }
+        place /= 10;
+        nanos = (nanos.checked_add(u64::from(digit - b'0') * place)).ok_or(TOO_LONG)?;
+    }
+    Ok(nanos)
+}
+
 impl Duration {
-    /// Parses a duration such as `"150us"`, `"1.5ms"`, `"2s"` or `"1m"`. `"0"` needs no unit.
+    /// Parses a duration such as `"150us"`, `"1.5 s"`, `"1min"` or `"1m30s"`. `"0"` needs no unit.
     ///
     /// # Errors
     /// Returns a message that says what was found and what was expected.
     pub fn parse(text: &str) -> Result<Duration, String> {
-        if text == "0" {
+        let mut rest = text.trim();
+        if rest == "0" {
             return Ok(Duration::ZERO);
         }
-        if text.starts_with('-') {
+        if rest.starts_with('-') {
             return Err(format!(
                 "negative duration \"{text}\": a duration is zero or longer"
             ));
         }
-        let split = text
-            .find(|c: char| !c.is_ascii_digit() && c != '.')
-            .unwrap_or(text.len());
-        let (number, unit) = text.split_at(split);
-        let Some(&(_, scale)) = UNITS.iter().find(|(name, _)| *name == unit) else {
-            let found = if unit.is_empty() {
-                "no unit".to_owned()
-            } else {
-                format!("unit \"{unit}\"")
+        let fail = |why: &str| format!("duration \"{text}\" {why}");
+        let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
+        let (mut total, mut previous) = (0_u64, u64::MAX);
+        loop {
+            let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c)).unwrap_or(rest.len()));
+            let (unit, tail) = tail.split_at(tail.find(is_numeric).unwrap_or(tail.len()));
+            let unit = unit.trim();
+            let Some(scale) = unit_nanos(unit) else {
+                let found = match unit {
+                    "" => "no unit".to_owned(),
+                    unit => format!("unit \"{unit}\""),
+                };
+                return Err(fail(&format!(
+                    "has {found}: expected a number with one of ns, us, ms, s, m, h, such as \"150us\""
+                )));
             };
-            return Err(format!(
-                "duration \"{text}\" has {found}: expected a number with one of ns, us, ms, s, m, such as \"150us\""
-            ));
-        };
-        let malformed = || {
-            format!(
-                "duration \"{text}\" has no readable number before its unit: expected for example \"1.5{unit}\""
-            )
-        };
-        let too_long = || format!("duration \"{text}\" is longer than a run can be");
-        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-        if whole.is_empty() || fraction.contains('.') || number.ends_with('.') {
-            return Err(malformed());
-        }
-        let whole: u64 = whole.parse().map_err(|_| too_long())?;
-        let mut nanos = whole.checked_mul(scale).ok_or_else(too_long)?;
-        let mut place = scale;
-        for digit in fraction.bytes() {
-            if place % 10 != 0 {
-                return Err(format!("duration \"{text}\" is finer than a nanosecond"));
+            if scale >= previous {
+                return Err(fail(
+                    "has its units out of order: expected for example \"1m30s\"",
+                ));
             }
-            place /= 10;
-            nanos = nanos
-                .checked_add(u64::from(digit - b'0') * place)
-                .ok_or_else(too_long)?;
+            let nanos = scaled(number, unit, scale).map_err(|why| fail(&why))?;
+            total = total.checked_add(nanos).ok_or_else(|| fail(TOO_LONG))?;
+            if tail.is_empty() {
+                return Ok(Duration(total));
+            }
+            (rest, previous) = (tail, scale);
         }
-        Ok(Duration(nanos))
     }
 }
 
 impl Duration {
     /// Formats the duration in the largest unit that divides it, so that it parses back exactly.
     pub(crate) fn exact(self) -> String {
-        let (unit, scale) = UNITS[1..]
+        let (unit, scale) = UNITS
             .iter()
             .find(|(_, scale)| self.0.is_multiple_of(*scale))
             .unwrap_or(&("ns", 1));
@@ -179,7 +208,7 @@ impl Duration {
     ///
     /// Most trace lines contain one, and this is faster than `Display`.
     pub fn append_to(self, text: &mut String) {
-        let (unit, scale) = UNITS[1..]
+        let (unit, scale) = UNITS
             .iter()
             .find(|(_, scale)| self.0 >= *scale)
             .unwrap_or(&("s", 1_000_000_000));
@@ -246,8 +275,19 @@ impl<'de> serde::Deserialize<'de> for Duration {
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Duration, E> {
                 Duration::parse(text).map_err(E::custom)
             }
+
+            /// Only zero is the same in every unit.
+            fn visit_u64<E: serde::de::Error>(self, number: u64) -> Result<Duration, E> {
+                match number {
+                    0 => Ok(Duration::ZERO),
+                    _ => Err(E::invalid_type(
+                        serde::de::Unexpected::Unsigned(number),
+                        &self,
+                    )),
+                }
+            }
         }
-        from.deserialize_str(Visitor)
+        from.deserialize_any(Visitor)
     }
 }
 
@@ -259,8 +299,8 @@ impl schemars::JsonSchema for Duration {
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
         schemars::json_schema!({
             "type": "string",
-            "pattern": "^(0|[0-9]+(\\.[0-9]+)?(ns|us|ms|s|m))$",
-            "description": "A duration: a number with a unit (ns, us, ms, s, m), such as \"150us\"."
+            "pattern": "^(0|([0-9]*\\.?[0-9]+ ?[hHmMsSuUnNµμ][A-Za-z]* ?)+)$",
+            "description": "A duration: a number with a unit (ns, us, ms, s, m, h), such as \"150us\"."
         })
     }
 }
@@ -276,6 +316,17 @@ mod tests {
         assert_eq!(Duration::parse("2s"), Ok(Duration(2_000_000_000)));
         assert_eq!(Duration::parse("1m"), Ok(Duration(60_000_000_000)));
         assert_eq!(Duration::parse("0"), Ok(Duration::ZERO));
+        for (text, plain) in [
+            ("1.5 s", "1500ms"),
+            (".5s", "500ms"),
+            ("1min", "60s"),
+            ("1S", "1s"),
+            ("1m30s", "90s"),
+            (" 1 hour 2 minutes ", "3720s"),
+            ("500µs", "500us"),
+        ] {
+            assert_eq!(Duration::parse(text), Ok(Duration::parse(plain).unwrap()));
+        }
     }
 
     #[test]
@@ -283,8 +334,11 @@ mod tests {
         for (text, part) in [
             ("-5ms", "negative"),
             ("5", "no unit"),
-            ("5 ms", "unit \" ms\""),
-            ("5sec", "unit \"sec\""),
+            ("5 months", "unit \"months\""),
+            ("1,5s", "unit \",\""),
+            ("1m30", "no unit"),
+            ("1 500ms", "no unit"),
+            ("30s1m", "out of order"),
             ("ms", "no readable number"),
             ("1.2.3ms", "no readable number"),
             ("1.5ns", "finer than a nanosecond"),

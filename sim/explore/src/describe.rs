@@ -44,7 +44,7 @@ impl UntimedScenario {
         match step {
             SearchStep::Begin { client, start, .. } => {
                 let start = self.clients[usize::from(client)].start[usize::from(start)];
-                let at = &self.plan.addresses.entry(start).host;
+                let at = self.plan.names().host_at(start);
                 format!("{} starts at {at}", self.client(client))
             }
             SearchStep::Deliver(place, direction) => self.delivered(wire(place), direction, now),

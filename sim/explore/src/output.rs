@@ -21,8 +21,8 @@ impl TimedInterleaving<'_> {
         for left in ["faults", "tie_break", "choices"] {
             fields.remove(left);
         }
-        // A name may have 64 characters, including the suffix.
-        let stem: String = plan.name.chars().take(44).collect();
+        // A name may have 100 characters, including the suffix.
+        let stem: String = plan.name.chars().take(80).collect();
         let name = format!("{stem}-{}", check.name());
         // The healing phase starts after the last step, so that `stuck-client` counts from there.
         let steps = self.path.steps.iter().zip(&self.times);
@@ -62,7 +62,7 @@ impl TimedInterleaving<'_> {
             let start = explored.start[usize::from(start)];
             let mut group = Map::new();
             group.insert("name".to_owned(), json!(self.names[usize::from(client)]));
-            group.insert("start".to_owned(), json!(plan.addresses.entry(start).host));
+            group.insert("start".to_owned(), json!(plan.names().host_at(start)));
             group.insert("arrive".to_owned(), json!(at.since(Time::ZERO)));
             let given = &written["clients"][explored.group];
             if let Some(policy) = given.get("policy") {

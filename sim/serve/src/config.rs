@@ -98,7 +98,7 @@ impl SessionConfig {
     }
 
     pub(crate) fn name(&self, address: Addr) -> &str {
-        &self.plan.addresses.entry(address).host
+        self.plan.names().host_at(address)
     }
 
     /// Returns the memory limit for requests, values and replies, in bytes. It is a third of the

@@ -10,7 +10,9 @@ use rebound_batch::CheckOptions;
 use rebound_batch::check::regression_file;
 
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{JobsArgument, ServerArguments};
+use crate::arguments::{
+    JobsArgument, OverrideArguments, ServerArguments, check_modelled, report_all,
+};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
@@ -33,10 +35,12 @@ pub struct Arguments {
     #[arg(long)]
     passed: bool,
     /// Update regressions.json with the current results
-    #[arg(long, conflicts_with = "servers")]
+    #[arg(long, conflicts_with_all = ["servers", "overrides"])]
     bless: bool,
     #[command(flatten)]
     servers: ServerArguments,
+    #[command(flatten)]
+    overrides: OverrideArguments,
     #[command(flatten)]
     formats: CiArguments,
 }
@@ -67,11 +71,18 @@ fn check_and_print(
         threads: arguments.jobs.threads(),
         bless: arguments.bless,
     };
-    let checks = match progress::check(&options, arguments.servers.single()?, out) {
+    let (servers, overrides) = (arguments.servers.single()?, arguments.overrides.parse()?);
+    if servers.is_none() {
+        check_modelled(&overrides)?;
+    }
+    let checks = match progress::check(&options, servers, &overrides, out) {
         Ok(checks) => checks,
         Err(error) => {
             cases::add_broken(ci_report, &error);
-            return Err(error.error.into());
+            if error.mistakes.len() < 2 {
+                return Err(error.error.into());
+            }
+            return Err(report_all(error.mistakes.into_iter().map(|it| it.message)));
         }
     };
     for entry in &checks.blessed {

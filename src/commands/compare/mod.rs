@@ -18,7 +18,8 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::arguments::ci::SummaryArgument;
 use crate::arguments::{
-    JobsArgument, SeedArguments, ServerArguments, behaviour_named, check_runnable, load_plan,
+    JobsArgument, OverrideArguments, SeedArguments, ServerArguments, behaviour_named,
+    check_runnable, load_plan,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
@@ -47,6 +48,8 @@ pub struct Arguments {
         default_value_if("servers", ArgPredicate::IsPresent, None)
     )]
     behaviours: Vec<String>,
+    #[command(flatten)]
+    overrides: OverrideArguments,
     #[command(flatten)]
     servers: ServerArguments,
     #[command(flatten)]
@@ -90,7 +93,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
     let behaviours = behaviours(&names)?;
     let options = CompareOptions {
-        plans: plans(&arguments.scenarios, &behaviours)?,
+        plans: plans(&arguments.scenarios, &arguments.overrides, &behaviours)?,
         behaviours,
         seeds,
         part_of,
@@ -192,9 +195,13 @@ pub fn behaviours(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> 
 }
 
 /// Loads the scenarios and checks that each can run under all `behaviours`.
-pub fn plans(scenarios: &[PathBuf], behaviours: &[&Behaviour]) -> Result<Vec<Arc<Plan>>, Failure> {
+pub fn plans(
+    scenarios: &[PathBuf],
+    overrides: &OverrideArguments,
+    behaviours: &[&Behaviour],
+) -> Result<Vec<Arc<Plan>>, Failure> {
     let plans = scenarios.iter().map(|path| {
-        let plan = load_plan(path)?;
+        let plan = load_plan(path, overrides)?;
         behaviours
             .iter()
             .try_for_each(|behaviour| check_runnable(&plan, behaviour))?;

@@ -1,7 +1,7 @@
 //! The default text of a comparison: the conclusion, then the figures that matter most.
 
 use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison};
-use rebound_sim::scenario::shell_path;
+use rebound_sim::scenario::scenario_arguments;
 
 use crate::commands::compare::table::text_table;
 use crate::output::{Output, Style};
@@ -64,7 +64,7 @@ fn next_command(scenario: &ScenarioComparison) -> Option<String> {
     })?;
     Some(format!(
         "rebound run {} --seed {seed} {}",
-        shell_path(&scenario.scenario_path),
+        scenario_arguments(&scenario.scenario_path, &scenario.overrides),
         behaviour_options(&column.behaviour)
     ))
 }

@@ -229,6 +229,10 @@ pub fn csv(report: &CompareReport) -> String {
 
 /// Quotes a field if RFC 4180 requires it.
 fn csv_field(cell: &str) -> String {
+    // A spreadsheet would evaluate the cell as a formula.
+    if cell.trim_start().starts_with(['=', '+', '-', '@']) {
+        return csv_field(&format!("'{cell}"));
+    }
     if cell.contains([',', '"', '\n', '\r']) {
         format!("\"{}\"", cell.replace('"', "\"\""))
     } else {

@@ -13,7 +13,9 @@ use rebound_conform::live::{ServerBinary, plan_for_seed, verdict};
 use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ModelRunEnvelope, check_live_support};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{LiveRunObstacle, Plan, live_obstacles, shell_path};
+use rebound_sim::scenario::{
+    LiveRunObstacle, Plan, live_obstacles, portable_file_name, shell_path,
+};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
@@ -62,11 +64,13 @@ pub fn run(
     forced: Option<&'static Behaviour>,
     out: &Output,
 ) -> Result<LiveComparisons, Failure> {
-    let plans = match arguments.random {
+    let mut plans = match arguments.random {
         Some(_) => Vec::new(),
         None => load_live(&arguments.scenarios, &arguments.folder)?,
     };
-    for plan in &plans {
+    crate::arguments::check_modelled(&arguments.overrides.parse()?)?;
+    for plan in &mut plans {
+        *plan = arguments.overrides.apply(plan)?.into();
         check_supported(plan, arguments.seed)?;
     }
     for folder in arguments.record.iter().chain(&arguments.out) {
@@ -271,7 +275,12 @@ fn save_recording(
     item: &LiveJob<'_>,
     lines: &[RecordingFileLine],
 ) -> Result<String, Failure> {
-    let name = format!("{}-{}-{}.jsonl", item.binary.label, item.plan.name, item.n);
+    let name = format!(
+        "{}-{}-{}.jsonl",
+        item.binary.label,
+        portable_file_name(&item.plan.name),
+        item.n
+    );
     let path: PathBuf = folder.join(name);
     let mut text = String::new();
     for line in lines {

@@ -21,12 +21,13 @@ use rebound_conform::live::end_servers_on_signals;
 
 use live::LiveComparisons;
 
-use crate::arguments::behaviour_named;
+use crate::arguments::{OverrideArguments, behaviour_named};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 
 /// Arguments of `rebound conform`.
 #[derive(Args)]
+#[command(group = clap::ArgGroup::new("changed").arg("overrides").conflicts_with_all(["recording", "list", "random", "record"]))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["server", "recording", "list"]))]
 pub struct Arguments {
     /// Scenario files or built-in names [default: all with "live": true]
@@ -71,6 +72,8 @@ pub struct Arguments {
     /// The folder to search for scenarios if none is given
     #[arg(long = "scenarios", value_name = "DIR", default_value = "scenarios")]
     folder: PathBuf,
+    #[command(flatten)]
+    overrides: OverrideArguments,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {

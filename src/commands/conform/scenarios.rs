@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_batch::check::scenario_files;
 use rebound_sim::scenario::Plan;
 
-use crate::arguments::{SCENARIO_DIRECTORY, load};
+use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, load};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 
@@ -23,7 +23,10 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
     } else {
         scenario_files(folder)?
     };
-    files.iter().map(|file| Ok(load(file, None)?.0)).collect()
+    files
+        .iter()
+        .map(|file| Ok(load(file, None, &OverrideArguments::default())?.0))
+        .collect()
 }
 
 /// Like [`load_all`], but takes only scenarios with `"live": true` from the folder.

@@ -39,8 +39,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         [] => InjectedDefect::ALL.to_vec(),
         _ => arguments.broken.clone(),
     };
+    let overrides = &arguments.behaviour.overrides;
+    crate::arguments::check_modelled(&overrides.parse()?)?;
     let options = MutateOptions {
-        plans: plans(&arguments.scenarios, &[])?,
+        plans: plans(&arguments.scenarios, overrides, &[])?,
         behaviour: arguments.behaviour.find()?,
         seeds: arguments
             .seeds

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use rebound_batch::check::regression_file;
 use rebound_batch::files;
-use rebound_sim::scenario::shell_path;
+use rebound_sim::scenario::{SCENARIO_EXTENSIONS, shell_path};
 
 use super::Arguments;
 use crate::exit::Failure;
@@ -34,7 +34,9 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
             Some("html") => pages.extend(read_entry(&path)),
             Some("json") if path == regression_file(folder) => {}
             Some("json") if is_report(&path) => report = report.max(Some(path)),
-            Some("json") => scenario = scenario.max(Some(path)),
+            Some(other) if SCENARIO_EXTENSIONS.contains(&other) => {
+                scenario = scenario.max(Some(path))
+            }
             _ => {}
         }
     }

@@ -187,6 +187,11 @@ impl Arguments {
             ("--behaviour", self.behaviour.behaviour.is_some()),
             ("--behaviours", self.behaviours.is_some()),
             ("--jobs", self.jobs.is_given()),
+            // With `--scenario`, it says how the finished run was started.
+            (
+                "--set",
+                self.behaviour.overrides.is_given() && self.scenario.is_none(),
+            ),
         ])
     }
 
@@ -209,11 +214,12 @@ fn read(
     let mut scenarios = Vec::new();
     let mut documents = Vec::new();
     for path in &arguments.inputs {
-        let path = if path == Path::new("-") || path.is_dir() {
+        let path = if path.is_dir() {
             path.clone()
         } else {
             match ScenarioSource::resolve(path)? {
                 ScenarioSource::File(file) => file,
+                ScenarioSource::StandardInput => path.clone(),
                 ScenarioSource::BuiltIn(_) => {
                     scenarios.push(path.clone());
                     continue;
@@ -256,7 +262,15 @@ fn add_diagram(
         let window = arguments.window.window()?;
         let named = arguments.scenario.as_deref();
         let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
-        let drawn = out.with_spinner(&title, || redraw::redraw(run.report, path, named, window))?;
+        let drawn = out.with_spinner(&title, || {
+            redraw::redraw(
+                run.report,
+                path,
+                named,
+                &arguments.behaviour.overrides,
+                window,
+            )
+        })?;
         return Ok(ReportDocument::Run(Box::new(drawn)));
     }
     match arguments.diagram_option() {

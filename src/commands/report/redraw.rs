@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::RunReport;
+use rebound_sim::scenario::SCENARIO_EXTENSIONS;
 use rebound_view::TimeWindow;
 
-use crate::arguments::{behaviour_named, load};
+use crate::arguments::{OverrideArguments, behaviour_named, load};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 use crate::render::report::run::{RunPageData, capture};
@@ -21,13 +22,14 @@ pub fn redraw(
     report: RunReport,
     source: &Path,
     named: Option<&Path>,
+    overrides: &OverrideArguments,
     window: TimeWindow,
 ) -> Result<RunPageData, Failure> {
     let built_in =
         BuiltInScenario::find(&report.scenario).and_then(|scenario| scenario.load().ok());
     let plan = match named {
         Some(path) => {
-            let (plan, _) = load(path, None)?;
+            let (plan, _) = load(path, None, overrides)?;
             let hash = format!("{:032x}", plan.hash);
             if hash != report.scenario_hash {
                 return Err(Failure::usage(format!(
@@ -40,16 +42,17 @@ pub fn redraw(
         }
         None => candidates(&report.scenario, source)
             .iter()
-            .filter_map(|path| load(path, None).ok())
-            .map(|(plan, _)| plan)
-            .chain(built_in.map(Arc::new))
+            .filter_map(|path| rebound_sim::scenario::load(path).ok())
+            .filter(|plan| plan.needs_real_servers().is_none())
+            .chain(built_in)
+            .map(Arc::new)
             .find(|plan| format!("{:032x}", plan.hash) == report.scenario_hash),
     };
     let behaviour = behaviour_named(&report.behaviour);
     let details = match (plan, behaviour, report.seed.parse::<u64>()) {
         (None, ..) => Err(format!(
             "The scenario ({}.json, hash {}) was found neither next to the report nor in \
-             scenarios/: name it with --scenario FILE to draw the run.",
+             scenarios/: name it with --scenario FILE, and repeat any --set, to draw the run.",
             report.scenario, report.scenario_hash
         )),
         (Some(plan), Ok(behaviour), Ok(seed)) => {
@@ -83,11 +86,7 @@ fn candidates(name: &str, source: &Path) -> Vec<PathBuf> {
     if name.contains(['/', '\\']) {
         return Vec::new();
     }
-    let file = format!("{name}.json");
-    let next_to_report = source.parent().map(|folder| folder.join(&file));
-    let in_scenarios = Some(Path::new("scenarios").join(&file));
-    [next_to_report, in_scenarios]
-        .into_iter()
-        .flatten()
-        .collect()
+    let folders = source.parent().into_iter().chain([Path::new("scenarios")]);
+    let files = |folder: &Path| SCENARIO_EXTENSIONS.map(|it| folder.join(format!("{name}.{it}")));
+    folders.flat_map(files).collect()
 }

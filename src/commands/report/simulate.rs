@@ -52,7 +52,11 @@ fn sweep_document(
     seeds: Seeds,
     out: &Output,
 ) -> Result<ReportDocument, Failure> {
-    let (plan, behaviour) = load(scenario, arguments.behaviour.name()?)?;
+    let (plan, behaviour) = load(
+        scenario,
+        arguments.behaviour.name()?,
+        &arguments.behaviour.overrides,
+    )?;
     let options = SweepOptions {
         behaviour,
         threads: arguments.jobs.threads(),
@@ -77,7 +81,7 @@ fn comparison_document(
             compare::behaviours(&names.collect::<Vec<_>>())?
         }
     };
-    let plans = compare::plans(scenarios, &behaviours)?;
+    let plans = compare::plans(scenarios, &arguments.behaviour.overrides, &behaviours)?;
     let options = CompareOptions {
         threads: arguments.jobs.threads(),
         ..CompareOptions::new(plans, behaviours, seeds)
@@ -130,8 +134,13 @@ pub fn check(
         threads: arguments.jobs.threads(),
         ..CheckOptions::new(folder)
     };
-    let checks = progress::check(&options, arguments.behaviour.servers.single()?, out)
-        .map_err(|error| error.error)?;
+    let target = &arguments.behaviour;
+    let (servers, overrides) = (target.servers.single()?, target.overrides.parse()?);
+    if servers.is_none() {
+        crate::arguments::check_modelled(&overrides)?;
+    }
+    let checks =
+        progress::check(&options, servers, &overrides, out).map_err(|error| error.error)?;
     let report = checks.report;
     if report.items.is_empty() {
         return Err(Failure {
@@ -162,7 +171,7 @@ fn side_by_side_document(
     }
     let window = arguments.window.window()?;
     let seed = arguments.seed.unwrap_or(RunArguments::DEFAULT_SEED);
-    let (plan, _) = load(scenario, None)?;
+    let (plan, _) = load(scenario, None, &arguments.behaviour.overrides)?;
     let cases = behaviours
         .into_iter()
         .map(|behaviour| RunSpec::new(plan.clone(), behaviour, seed));

@@ -140,7 +140,11 @@ fn serve(
     out: &mut Output,
 ) -> Result<(ServeOutcome, Option<Failure>), Failure> {
     let is_stopped = stop_requests()?;
-    let (plan, behaviour) = load(&arguments.scenario, arguments.behaviour.name()?)?;
+    let (plan, behaviour) = load(
+        &arguments.scenario,
+        arguments.behaviour.name()?,
+        &arguments.behaviour.overrides,
+    )?;
     if (arguments.record.as_ref()).is_some_and(|path| files::are_same(path, plan.path.as_ref())) {
         return Err(Failure::usage(
             "--record names the scenario: expected another file",

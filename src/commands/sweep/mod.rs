@@ -112,13 +112,21 @@ fn load(
     let mut broken = |place, message: String| {
         let case = CiCase::broken(CiCaseSubject::File, place, message.clone());
         ci_report.cases.push(case);
-        Failure::usage(message)
+        message
     };
-    let source = ScenarioSource::resolve_scenario(&arguments.scenario)
-        .map_err(|failure| broken(SourceLocation::of(&arguments.scenario), failure.message))?;
-    let plan = source
-        .load()
-        .map_err(|error| broken(SourceLocation::of_error(&error), error.to_string()))?;
+    let source = ScenarioSource::resolve_scenario(&arguments.scenario).map_err(|failure| {
+        Failure::usage(broken(
+            SourceLocation::of(&arguments.scenario),
+            failure.message,
+        ))
+    })?;
+    let plan = source.load().map_err(|errors| {
+        let errors = errors.iter();
+        crate::arguments::report_all(
+            errors.map(|it| broken(SourceLocation::of_error(it), it.to_string())),
+        )
+    })?;
+    let plan = arguments.behaviour.overrides.apply(&plan)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     crate::arguments::check_runnable(&plan, behaviour)?;
     Ok((Arc::new(plan), behaviour))

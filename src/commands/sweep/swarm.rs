@@ -8,7 +8,7 @@ use rebound_batch::swarm::{
     CoverageReport, FaultSearchStrategy, SwarmFinding, SwarmReport, TriggerSet,
 };
 use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
-use rebound_sim::scenario::shell_path;
+use rebound_sim::scenario::{scenario_arguments, shell_path};
 
 use super::Arguments;
 use super::finished::FinishedSweep;
@@ -41,7 +41,11 @@ pub struct SwarmArguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
     let behaviour = arguments.behaviour.name()?;
-    let (plan, behaviour) = load(&arguments.scenario, behaviour)?;
+    let (plan, behaviour) = load(
+        &arguments.scenario,
+        behaviour,
+        &arguments.behaviour.overrides,
+    )?;
     let earlier = arguments.since.load(&plan.name)?;
     let swarm = &arguments.swarm;
     if let Some(folder) = &swarm.keep {
@@ -184,7 +188,7 @@ fn finds(finds: &[SwarmFinding], arguments: &Arguments, finished: &FinishedSweep
             }
         }
         None => {
-            let path = shell_path(&finished.path());
+            let path = scenario_arguments(&finished.path(), &finished.report.overrides);
             let (behaviour, budget) = (finished.behaviour.options(), arguments.swarm.budget);
             text.push_str(&format!(
                 "rebound sweep {path} {behaviour} --swarm --budget {budget} --seeds {} \

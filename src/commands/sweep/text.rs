@@ -9,7 +9,7 @@ use rebound_engine::Duration;
 use rebound_sim::results::{
     CheckId, Finding, MODEL, RedirectChainLengths, SeedList, SweepReport, Verdict,
 };
-use rebound_sim::scenario::{Plan, shell_path};
+use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 
 use super::finished::FinishedSweep;
@@ -68,7 +68,7 @@ fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
     if let (Some(seed), Some(plan)) = (seed_to_inspect(report), current_plan(finished)) {
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
-            shell_path(&plan.path),
+            plan.arguments(),
             finished.behaviour.options()
         );
     }

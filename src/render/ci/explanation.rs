@@ -159,7 +159,7 @@ impl ExplanationStepPicker<'_> {
     }
 
     fn into_explanation(mut self) -> FindingExplanation {
-        let json = std::fs::read_to_string(&self.plan.path).ok();
+        let json = rebound_sim::scenario::read_text(Path::new(&self.plan.path)).ok();
         let place = |path: &str| {
             let location = FileLocation::inside(Path::new(&self.plan.path), json.as_deref(), path);
             SourceLocation::from(&location)

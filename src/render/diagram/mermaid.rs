@@ -119,7 +119,8 @@ fn escape(text: &str) -> String {
             c => safe.push(c),
         }
     }
-    safe
+    // These start a directive and a formula anywhere in a line.
+    safe.replace("%%", "#37;#37;").replace("$$", "#36;#36;")
 }
 
 #[cfg(test)]

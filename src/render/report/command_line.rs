@@ -1,24 +1,24 @@
 //! Command lines that pages offer for a seed.
 
-use rebound_sim::scenario::{shell_path, shell_word};
+use rebound_sim::results::SweepReport;
+use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use crate::render::text::format::{behaviour_options, scenario_file};
 
-/// Returns the `rebound replay` command.
-pub fn replay(path: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
-    for_seed("replay", (path, scenario), seed, behaviour)
+/// Returns the shell words for a report's scenario. `path` is empty in reports from older versions.
+pub fn scenario(path: &str, name: &str, overrides: &[String]) -> String {
+    scenario_arguments(&scenario_file(path, name), overrides)
 }
 
-/// Returns `rebound COMMAND` for a seed. `path` is empty in reports from older versions.
-pub fn for_seed(
-    command: &str,
-    (path, scenario): (&str, &str),
-    seed: &str,
-    behaviour: &str,
-) -> String {
+/// Returns the shell words for a sweep's scenario.
+pub fn scenario_of(report: &SweepReport) -> String {
+    scenario(&report.scenario_path, &report.scenario, &report.overrides)
+}
+
+/// Returns `rebound COMMAND` for a seed. `scenario` is the result of [`scenario`].
+pub fn for_seed(command: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
     format!(
-        "rebound {command} {} --seed {} {}",
-        shell_path(&scenario_file(path, scenario)),
+        "rebound {command} {scenario} --seed {} {}",
         shell_word(seed),
         behaviour_options(behaviour)
     )

@@ -31,6 +31,29 @@ mod smoke {
 
     #[test]
     #[ignore = "needs REBOUND_SERVERS"]
+    fn addresses_are_names_and_overrides_reach_the_servers() {
+        let workspace = Workspace::new();
+        let (old, new) = ("[2001:db8::1]:7000", "10.0.0.1:7001");
+        let fields = json!({
+            "name": "../my drill",
+            "nodes": [{"name": old}, {"name": new, "replica_of": old}],
+            "timeline": [command("1s", old, "FAILOVER TO 10.0.0.1 7001")],
+            "phases": {"faults_until": "1500ms", "load_until": "2s"},
+        });
+        pair(&workspace, fields);
+        let arguments = "run s.json --logs logs --set 10.0.0.1:7001:loglevel=debug";
+        workspace.text(arguments, &server("9.1.0"));
+        let log = |name: &str| {
+            let file = format!("logs/my-drill-seed-1/{name}.log");
+            std::fs::read_to_string(workspace.path().join(file)).unwrap()
+        };
+        let (old, new) = (log("2001+db8++1-+7000"), log("10.0.0.1+7001"));
+        assert!(new.contains("Failover request received"), "{new}");
+        assert!(new.contains(" clients connected") && !old.contains(" clients connected"));
+    }
+
+    #[test]
+    #[ignore = "needs REBOUND_SERVERS"]
     fn standalone_verdicts_describe_the_binary() {
         let (workspace, server) = (Workspace::new(), server("9.1.0"));
         let fixed = workspace.json("run handover-slow --logs logs", &server);

@@ -10,7 +10,7 @@ mod tasks;
 use std::path::{Path, PathBuf};
 
 use rebound_sim::results::{CheckItem, CheckOutcome, CheckReport, CheckTotals, MODEL};
-
+use rebound_sim::scenario::ScenarioOverride;
 use rebound_sim::valkey::Behaviour;
 
 use crate::error::Error;
@@ -109,7 +109,7 @@ pub fn check(
     options: &CheckOptions,
     observer: &mut impl ProgressListener<CheckProgress>,
 ) -> Result<CheckResults, CheckError> {
-    run(options, None, observer)
+    check_with_overrides(options, None, &[], observer)
 }
 
 /// Checks real servers against the expectations that apply to them: those that name the modelled
@@ -124,22 +124,34 @@ pub fn check_real_servers(
     servers: &'static Behaviour,
     observer: &mut impl ProgressListener<CheckProgress>,
 ) -> Result<CheckResults, CheckError> {
-    run(options, Some(servers), observer)
+    check_with_overrides(options, Some(servers), &[], observer)
 }
 
-fn run(
+/// Checks the model, or `servers` if given, with `overrides` applied to every scenario.
+///
+/// With overrides, regression entries are left out, because they pin runs of unchanged scenarios.
+///
+/// # Errors
+/// As [`check`], and if an override does not fit a scenario.
+pub fn check_with_overrides(
     options: &CheckOptions,
     servers: Option<&'static Behaviour>,
+    overrides: &[ScenarioOverride],
     observer: &mut impl ProgressListener<CheckProgress>,
 ) -> Result<CheckResults, CheckError> {
     let file = regression_file(&options.folder);
-    let entries = match servers {
-        None => RegressionFile::read(&file)?,
-        Some(_) => Vec::new(),
+    let has_regressions = servers.is_none() && overrides.is_empty();
+    let entries = if has_regressions {
+        RegressionFile::read(&file)?
+    } else {
+        Vec::new()
     };
     let regressions: Vec<_> = entries.iter().map(RegressionEntry::regression).collect();
     let mut items = tasks::discover(&options.folder, options.seeds_per_scenario, &regressions)?;
     items.retain_mut(|item| item.retarget(servers));
+    for item in items.iter_mut().filter(|_| !overrides.is_empty()) {
+        item.plan = item.plan.with_overrides(overrides)?.into();
+    }
     let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
     let judged = judge_all(&items, &entries, &file, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
@@ -150,7 +162,7 @@ fn run(
         });
     }
     let mut judged: Vec<CheckTaskResult> = judged.into_iter().flatten().collect();
-    let blessed = if options.bless && servers.is_none() {
+    let blessed = if options.bless && has_regressions {
         bless::bless(&file, &entries, &items, &mut judged, threads)?
     } else {
         Vec::new()

@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_sim::results::Regression;
-use rebound_sim::scenario::{Plan, behaviour_named, load, quoted};
+use rebound_sim::scenario::{
+    Plan, SCENARIO_EXTENSIONS, behaviour_named, load, load_with_all_errors, quoted, read_text,
+};
 use rebound_sim::valkey::Behaviour;
 
 use super::CheckError;
@@ -104,7 +106,10 @@ pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
-        if path.extension() == Some("json".as_ref()) && !path.ends_with("regressions.json") {
+        let extension = path.extension().unwrap_or_default();
+        if SCENARIO_EXTENSIONS.iter().any(|it| extension == *it)
+            && !path.ends_with("regressions.json")
+        {
             found.push(path);
         }
     }
@@ -195,10 +200,16 @@ fn regression_tasks(
 
 /// Returns a task for each expectation and behaviour of the scenario at `path`.
 fn expectation_tasks(path: &Path, seeds: u64, problems: &mut FileProblems) -> Vec<CheckTask> {
-    let Some(plan) = problems.take(load_scenario(path)) else {
-        return Vec::new();
+    let plan = match load_with_all_errors(path) {
+        Ok(plan) => Arc::new(plan),
+        Err(errors) => {
+            for error in errors {
+                problems.note(FileLocation::of_error(&error), error.into());
+            }
+            return Vec::new();
+        }
     };
-    let json = std::fs::read_to_string(path).ok();
+    let json = read_text(path).ok();
     let mut items = Vec::new();
     for (number, expectation) in plan.expect.iter().enumerate() {
         let location = FileLocation::inside(path, json.as_deref(), &format!("expect[{number}]"));

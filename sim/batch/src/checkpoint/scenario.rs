@@ -15,7 +15,9 @@ pub struct ScenarioRef<'a> {
     pub name: &'a str,
     /// The path as the command line gave it. It is empty in format version 1.
     pub path: &'a str,
-    /// The hash of the file, 32 hexadecimal digits.
+    /// The overrides of `--set`.
+    pub overrides: &'a [String],
+    /// The hash of the file and the overrides, 32 hexadecimal digits.
     pub hash: &'a str,
 }
 
@@ -25,16 +27,40 @@ impl ScenarioRef<'_> {
         format!("{:032x}", plan.hash) == self.hash
     }
 
-    /// Loads the scenario from its path.
+    /// Returns the overrides as text for a message.
+    pub(crate) fn describe_overrides(&self) -> String {
+        match self.overrides {
+            [] => "none".to_owned(),
+            overrides => overrides.join(" "),
+        }
+    }
+
+    /// Applies the checkpoint's overrides to `plan`.
+    ///
+    /// # Errors
+    /// If one is invalid for this scenario.
+    pub fn apply_overrides(&self, plan: &Plan) -> Result<Plan, Error> {
+        let overrides = self.overrides.iter().map(|text| text.parse());
+        let overrides: Vec<_> = overrides.collect::<Result<_, _>>().map_err(Error::Resume)?;
+        Ok(plan.with_overrides(&overrides)?)
+    }
+
+    /// Loads the scenario from its path, and applies the overrides.
     ///
     /// # Errors
     /// If the file cannot be loaded or has changed.
     pub fn load(&self) -> Result<Arc<Plan>, Error> {
+        if self.path == "-" {
+            return Err(Error::Resume(
+                "the scenario came from standard input".to_owned(),
+            ));
+        }
         let plan = scenario::load(Path::new(self.path)).map_err(|error| {
             Error::Resume(format!(
                 "{error} (paths are relative to the directory in which the seeds were run)"
             ))
         })?;
+        let plan = self.apply_overrides(&plan)?;
         if !self.matches(&plan) {
             return Err(Error::Resume(format!(
                 "{} has changed: its hash was {} and is {:032x}",

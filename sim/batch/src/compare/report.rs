@@ -62,6 +62,9 @@ pub struct ScenarioComparison {
     /// The scenario's path as given on the command line. Empty in reports of earlier releases.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub scenario_path: String,
+    /// The overrides of `--set`, as `KEY=VALUE`. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overrides: Vec<String>,
     /// Hash of the scenario file, 32 hexadecimal digits.
     pub scenario_hash: String,
     /// The behaviours, in the requested order.

@@ -36,6 +36,9 @@ pub(crate) struct SavedScenarioResults {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
+    /// The overrides of `--set`, as `KEY=VALUE`. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overrides: Vec<String>,
     pub scenario_hash: String,
     pub figures: SavedComparison,
 }
@@ -46,6 +49,7 @@ impl SavedScenarioResults {
         ScenarioRef {
             name: &self.scenario,
             path: &self.scenario_path,
+            overrides: &self.overrides,
             hash: &self.scenario_hash,
         }
     }
@@ -80,14 +84,20 @@ impl CheckpointedJobState for SavedComparisons {
             let all = state.scenarios.iter();
             let pairs = all.map(|one| (&*one.scenario, &*one.scenario_hash));
             let (names, hashes): (Vec<&str>, Vec<&str>) = pairs.unzip();
+            let overrides = state
+                .scenarios
+                .iter()
+                .map(|it| it.reference().describe_overrides());
             [
                 names.join(","),
                 hashes.join(","),
                 state.behaviours.join(","),
+                overrides.collect::<Vec<_>>().join(","),
             ]
         });
         file.agree([
             ("scenarios", &*theirs[0], &*ours[0]),
+            ("--set", &theirs[3], &ours[3]),
             ("scenario hashes", &theirs[1], &ours[1]),
             ("behaviours", &theirs[2], &ours[2]),
         ])?;
@@ -137,6 +147,7 @@ impl SavedComparisons {
         let scenarios = options.plans.iter().map(|plan| SavedScenarioResults {
             scenario: plan.name.clone(),
             scenario_path: plan.path.clone(),
+            overrides: plan.override_texts(),
             scenario_hash: format!("{:032x}", plan.hash),
             figures: SavedComparison::new(options.behaviours.len()),
         });

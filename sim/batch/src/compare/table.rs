@@ -158,6 +158,7 @@ impl Comparison {
         let scenario = ScenarioRef {
             name: &plan.name,
             path: &plan.path,
+            overrides: &plan.override_texts(),
             hash: &format!("{:032x}", plan.hash),
         };
         self.saved.report(&self.behaviours, scenario, Some(plan))
@@ -293,6 +294,7 @@ impl SavedComparison {
         ScenarioComparison {
             scenario: scenario.name.to_owned(),
             scenario_path: plan.map_or(scenario.path, |plan| &plan.path).to_owned(),
+            overrides: scenario.overrides.to_vec(),
             scenario_hash: scenario.hash.to_owned(),
             behaviours: behaviours.collect(),
         }

@@ -29,8 +29,8 @@ const ORDER: [&str; 14] = [
 pub(super) fn scenario(run: &ShrinkCandidate, same: &FindingSignature, case: &RunSpec) -> Value {
     let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
     let mut scenario = run.scenario.clone();
-    // A name may have 64 characters, and the suffix takes up to 26.
-    let stem: String = origin.chars().take(38).collect();
+    // A name may have 100 characters, and the suffix takes up to 26.
+    let stem: String = origin.chars().take(74).collect();
     scenario["name"] = json!(format!("{stem}-seed-{seed}"));
     scenario["description"] = json!(description(run, same));
     scenario["source"] = json!(format!(

@@ -192,7 +192,10 @@ impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
         SwarmReport {
             schema: SwarmReport::SCHEMA.to_owned(),
             budget: options.budget,
-            sweep: self.tally.report(of),
+            sweep: rebound_sim::results::SweepReport {
+                overrides: plan.override_texts(),
+                ..self.tally.report(of)
+            },
             coverage: fuzzer.coverage.report(&domain, self.without_new),
             finds: finds.report(options, fuzzer),
         }

@@ -20,6 +20,9 @@ pub(crate) struct SavedSweep {
     scenario: String,
     /// The path as given on the command line.
     pub scenario_path: String,
+    /// The overrides of `--set`, as `KEY=VALUE`. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overrides: Vec<String>,
     pub scenario_hash: String,
     pub behaviour: String,
     /// The binaries that `behaviour` stands for, if the servers are real.
@@ -73,8 +76,10 @@ impl CheckpointedJobState for SavedSweep {
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
+        let [theirs, ours] = [self, expected].map(|it| it.scenario().describe_overrides());
         file.agree([
             ("scenario", &*self.scenario, &*expected.scenario),
+            ("--set", &theirs, &ours),
             (
                 "scenario hash",
                 &self.scenario_hash,
@@ -133,6 +138,7 @@ impl SavedSweep {
         SavedSweep {
             scenario: options.plan.name.clone(),
             scenario_path: options.plan.path.clone(),
+            overrides: options.plan.override_texts(),
             scenario_hash: format!("{:032x}", options.plan.hash),
             behaviour: options.behaviour.name.to_owned(),
             real_servers: RealServersReport::of(options.behaviour, &options.plan),
@@ -151,6 +157,7 @@ impl SavedSweep {
         ScenarioRef {
             name: &self.scenario,
             path: &self.scenario_path,
+            overrides: &self.overrides,
             hash: &self.scenario_hash,
         }
     }
@@ -165,6 +172,7 @@ impl SavedSweep {
             not_compared: plan.and_then(|plan| plan.not_compared(behaviour)),
             seeds: self.seeds.0.clone(),
         });
+        report.overrides.clone_from(&self.overrides);
         report.real_servers.clone_from(&self.real_servers);
         model.clone_into(&mut report.model);
         if let (Some(detail), Some([reads, writes])) = (&mut report.detail, &self.outages) {

@@ -41,8 +41,9 @@ impl ClientLibraryPreset {
     }
 }
 
-/// Returns the preset with this name or alias.
+/// Returns the preset with this name or alias, in any case.
 pub fn preset(name: &str) -> Option<&'static ClientLibraryPreset> {
+    let name = &*name.to_ascii_lowercase();
     PRESETS
         .iter()
         .find(|preset| preset.name == name || preset.aliases.contains(&name))

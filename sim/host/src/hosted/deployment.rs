@@ -247,7 +247,8 @@ impl RealServerDeployment {
         let Some(parent) = &self.binaries.logs else {
             return Ok(());
         };
-        let directory = parent.join(format!("{}-seed-{seed}", self.plan.name));
+        let name = rebound_sim::scenario::portable_file_name(&self.plan.name);
+        let directory = parent.join(format!("{name}-seed-{seed}"));
         fs::create_dir_all(&directory)?;
         (self.servers.iter()).try_for_each(|server| {
             fs::write(directory.join(server.file_name() + ".log"), &server.log)

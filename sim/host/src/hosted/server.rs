@@ -138,7 +138,7 @@ impl HostedServer {
 
     /// Returns the name as a file name.
     pub(super) fn file_name(&self) -> String {
-        self.name.replace('/', ".")
+        rebound_sim::scenario::portable_file_name(&self.name.replace('/', "."))
     }
 
     /// Writes the configuration before the first start. Before a later one, deletes the data if the

@@ -256,6 +256,7 @@ impl SweepTally {
             schema: SweepReport::SCHEMA.to_owned(),
             scenario: of.scenario.to_owned(),
             scenario_path: of.scenario_path.to_owned(),
+            overrides: Vec::new(),
             scenario_hash: of.scenario_hash,
             behaviour: of.behaviour.to_owned(),
             not_compared: of.not_compared,

@@ -68,6 +68,13 @@ impl FieldError {
         }
     }
 
+    /// Returns whether the field's name is mistaken, and not its value.
+    pub(crate) fn concerns_key(&self) -> bool {
+        ["unknown field", "duplicate field"]
+            .iter()
+            .any(|start| self.message.starts_with(start))
+    }
+
     /// Converts a serde error in the value at `path`.
     pub(crate) fn from_json(
         path: &str,

@@ -118,7 +118,8 @@ pub struct ClusterSection {
 #[serde(deny_unknown_fields, expecting = "a node, which is an object")]
 #[serde(rename = "Node")]
 pub struct NodeSection {
-    /// Its name, which is also the host that it announces.
+    /// Its name, which is also the address that it announces: a host name or an IP address, with an
+    /// optional port, such as `10.0.0.1:6379` or `[::1]:6379`.
     pub name: String,
     /// The node that it replicates at the start. Absent for a primary.
     pub replica_of: Option<String>,

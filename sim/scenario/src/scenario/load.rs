@@ -8,85 +8,154 @@ use serde_json::Value;
 use serde_json::error::Category;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::error::{FieldError, ScenarioError, reword_serde_error};
+use super::error::{FieldError, ScenarioError};
 use super::format::ScenarioFile;
-use super::locate::position_of;
+use super::normalize::normalize;
 use super::plan::Plan;
+use super::recovery::{ValidationError, independent_errors};
 use super::resolve;
+use super::syntax::{self, FORMATS, decode_text, line_and_column};
 
 /// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
 /// clients. A larger file is refused without being read to its end.
 pub(crate) const MAX_FILE_BYTES: u64 = 16 << 20;
 
-/// Reads and validates a scenario file.
+/// The maximum number of duplicate keys that are reported. Locating one reads the whole text.
+const MAX_SPELLING_ERRORS: usize = 50;
+
+/// The errors to report for an invalid scenario.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum ErrorExtent {
+    First,
+    All,
+}
+
+/// Reads and validates a scenario file in JSON or YAML.
 ///
 /// # Errors
-/// If the file cannot be read or is invalid.
+/// The first mistake, if the file cannot be read or is invalid.
 pub fn load(path: &Path) -> Result<Plan, ScenarioError> {
-    let file = path.display().to_string();
-    let fail = |message: String| ScenarioError {
-        file: file.clone(),
-        position: None,
-        path: String::new(),
-        message,
+    parse(&read_text(path)?, &path.display().to_string())
+}
+
+/// Like [`load`], but does not stop at the first mistake.
+///
+/// # Errors
+/// The mistakes that do not depend on each other, in the file's order. There is at least one.
+pub fn load_with_all_errors(path: &Path) -> Result<Plan, Vec<ScenarioError>> {
+    let text = read_text(path).map_err(|error| vec![error])?;
+    parse_text(&text, &path.display().to_string(), ErrorExtent::All)
+}
+
+/// Like [`load_with_all_errors`], but reads from `input`. `path_for_messages` names it in errors
+/// and replay commands.
+///
+/// # Errors
+/// As `load_with_all_errors`.
+pub fn read_with_all_errors(
+    input: impl Read,
+    path_for_messages: &str,
+) -> Result<Plan, Vec<ScenarioError>> {
+    let text = decode(input).map_err(|why| vec![file_error(path_for_messages, why)])?;
+    parse_text(&text, path_for_messages, ErrorExtent::All)
+}
+
+/// Returns the text of a scenario file in UTF-8 or UTF-16.
+///
+/// # Errors
+/// If the file cannot be read, is too large, or is not text.
+pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
+    let text = if path.is_dir() {
+        Err("is a directory: expected a scenario file".to_owned())
+    } else {
+        File::open(path).map_err(unreadable).and_then(decode)
     };
-    let unreadable = |error: std::io::Error| fail(format!("cannot be read: {error}"));
-    if path.is_dir() {
-        return Err(fail(
-            "is a directory: expected a scenario's JSON file".to_owned(),
-        ));
-    }
-    let mut bytes = Vec::new();
-    File::open(path)
-        .map_err(unreadable)?
-        .take(MAX_FILE_BYTES + 1)
-        .read_to_end(&mut bytes)
-        .map_err(unreadable)?;
-    check_size(bytes.len()).map_err(&fail)?;
-    let text = str::from_utf8(&bytes).map_err(|error| {
-        fail(format!(
-            "is not UTF-8 text (byte {}): expected a scenario's JSON file",
-            error.valid_up_to()
-        ))
-    })?;
-    parse(text, &file)
+    text.map_err(|why| file_error(&path.display().to_string(), why))
 }
 
 /// Parses and validates a scenario. `path_for_messages` names it in errors and replay commands.
 ///
 /// # Errors
-/// If the scenario is invalid.
+/// The first mistake, if the scenario is invalid.
 pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError> {
-    let fail = |position, problem: FieldError| ScenarioError {
-        file: path_for_messages.to_owned(),
-        position,
-        path: problem.path,
-        message: problem.message,
-    };
-    let whole = |message: String| FieldError::new("", message);
-    check_size(text.len()).map_err(|message| fail(None, whole(message)))?;
-    let json = text.strip_prefix('\u{feff}').unwrap_or(text);
-    if json.trim().is_empty() {
-        let message = "is empty: expected a scenario's JSON object".to_owned();
-        return Err(fail(None, whole(message)));
-    }
-    // Check the JSON syntax in a separate pass, so that a syntax error in the next pass can only
-    // concern the scenario's structure.
-    let document: Value = serde_json::from_str(json)
-        .map_err(|error| fail(error_position(&error), whole(syntax(&error))))?;
-    let scenario = read(json).map_err(|(position, problem)| fail(position, problem))?;
-    if let Some(path) = misplaced_list(&document, "", "") {
-        let problem = FieldError::new(path, "found a list, expected an object");
-        return Err(fail(position_of(json, &problem.path), problem));
-    }
-    let hash = xxh3_128(text.as_bytes());
-    resolve::plan(&scenario, path_for_messages, (hash, document))
-        .map_err(|problem| fail(position_of(json, &problem.path), problem))
+    parse_text(text, path_for_messages, ErrorExtent::First).map_err(|mut all| all.swap_remove(0))
 }
 
-/// Returns the JSON Schema of scenario files, for editors.
-pub fn schema() -> Value {
-    schemars::schema_for!(ScenarioFile).to_value()
+fn unreadable(error: std::io::Error) -> String {
+    format!("cannot be read: {error}")
+}
+
+fn decode(input: impl Read) -> Result<String, String> {
+    let mut bytes = Vec::new();
+    (input.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)).map_err(unreadable)?;
+    check_size(bytes.len())?;
+    decode_text(&bytes)
+}
+
+fn file_error(file: &str, message: String) -> ScenarioError {
+    ScenarioError {
+        file: file.to_owned(),
+        position: None,
+        path: String::new(),
+        message,
+    }
+}
+
+fn parse_text(whole: &str, file: &str, extent: ErrorExtent) -> Result<Plan, Vec<ScenarioError>> {
+    check_size(whole.len()).map_err(|why| vec![file_error(file, why)])?;
+    let text = whole.strip_prefix('\u{feff}').unwrap_or(whole);
+    if text.trim().is_empty() {
+        return Err(vec![file_error(file, format!("is empty: {FORMATS}"))]);
+    }
+    let error_at = |offset, path, message| ScenarioError {
+        position: Some(line_and_column(text, offset)),
+        path,
+        ..file_error(file, message)
+    };
+    let tree = syntax::parse(text, file)
+        .map_err(|error| vec![error_at(error.offset, String::new(), error.message)])?;
+    let mut errors = Vec::new();
+    let mut document = tree.to_value("", &mut errors);
+    let mut spelling = normalize(&mut document);
+    errors.append(&mut spelling.errors);
+    errors.truncate(MAX_SPELLING_ERRORS);
+    // Reports show the hash, and it must not allow guessing a password.
+    let hash = if spelling.removed_password {
+        xxh3_128(document.to_string().as_bytes())
+    } else {
+        xxh3_128(whole.as_bytes())
+    };
+    let invalid = match (validate(&document, file, hash), extent) {
+        (Ok(plan), _) if errors.is_empty() => return Ok(plan),
+        (Ok(_), _) => Vec::new(),
+        (Err(_), ErrorExtent::First) if !errors.is_empty() => Vec::new(),
+        (Err(error), ErrorExtent::First) => vec![error.into_inner()],
+        (Err(_), ErrorExtent::All) => {
+            independent_errors(document, |document| validate(document, file, hash).err())
+        }
+    };
+    errors.extend(invalid.into_iter().map(|error| FieldError {
+        path: spelling.written_path(&error.path),
+        ..error
+    }));
+    let locate = |error: FieldError| {
+        let (key, value) = tree.offsets(&error.path);
+        let offset = if error.concerns_key() { key } else { value };
+        error_at(offset, error.path, error.message)
+    };
+    let mut errors: Vec<ScenarioError> = errors.into_iter().map(locate).collect();
+    errors.sort_by_key(|error| error.position);
+    Err(errors)
+}
+
+/// Validates a normalized document.
+pub(super) fn validate(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
+    let scenario = read(&document.to_string()).map_err(ValidationError::Structure)?;
+    if let Some(path) = misplaced_list(document, "", "") {
+        let error = FieldError::new(path, "found a list, expected an object");
+        return Err(ValidationError::Structure(error));
+    }
+    resolve::plan(&scenario, file, (hash, document.clone())).map_err(ValidationError::Meaning)
 }
 
 fn check_size(bytes: usize) -> Result<(), String> {
@@ -96,16 +165,15 @@ fn check_size(bytes: usize) -> Result<(), String> {
     Ok(())
 }
 
-fn read(json: &str) -> Result<ScenarioFile, (Option<(usize, usize)>, FieldError)> {
+fn read(json: &str) -> Result<ScenarioFile, FieldError> {
     let mut reader = serde_json::Deserializer::from_str(json);
     serde_path_to_error::deserialize(&mut reader).map_err(|error| {
-        let position = error_position(error.inner());
         let mut problem = FieldError::from_json("", &error);
         if error.inner().classify() == Category::Syntax {
             // The text is valid JSON, so serde found no key or a second key in an enum's object.
             problem.message = "expected an object with exactly one key".to_owned();
         }
-        (position, problem)
+        problem
     })
 }
 
@@ -147,18 +215,5 @@ fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
             misplaced_list(inner, &format!("{path}{dot}{name}"), name)
         }),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
-    }
-}
-
-fn error_position(error: &serde_json::Error) -> Option<(usize, usize)> {
-    (error.line() > 0).then(|| (error.line(), error.column().max(1)))
-}
-
-/// Describes a JSON syntax error.
-fn syntax(error: &serde_json::Error) -> String {
-    let detail = reword_serde_error(&error.to_string());
-    match error.classify() {
-        Category::Eof => format!("the JSON ends too early ({detail}): is the file truncated?"),
-        Category::Syntax | Category::Data | Category::Io => format!("not JSON: {detail}"),
     }
 }

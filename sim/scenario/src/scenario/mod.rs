@@ -1,7 +1,8 @@
 //! Scenarios: the file format, its validation, and the plan that a world is built from.
 //!
-//! [`load`] reads a file with the syntax in `format`. `resolve` then looks up every name and checks
-//! every number, and returns a [`Plan`].
+//! [`load`] parses a file (`syntax`), converts alternative spellings (`normalize`) and reads the
+//! fields in `format`. `resolve` then looks up every name and checks every number, and returns a
+//! [`Plan`].
 
 pub(crate) mod check_config;
 pub(crate) mod check_id;
@@ -9,17 +10,22 @@ mod error;
 pub mod external_clients;
 mod fault_names;
 mod format;
+mod json_path;
 mod live_support;
 mod load;
-mod locate;
 mod memory;
 mod names;
+mod normalize;
+mod overrides;
 mod plan;
 mod real;
+mod recovery;
 mod replay_command;
 pub mod request;
 mod resolve;
+mod schema;
 mod string_or_object;
+mod syntax;
 mod validation_status;
 
 #[doc(hidden)]
@@ -27,9 +33,9 @@ pub use crate::compat::scenario::*;
 pub use error::{ScenarioError, reword_serde_error};
 pub use fault_names::fault_names;
 pub use live_support::{LIVE_FALLBACK, LiveRunObstacle, live_obstacles};
-pub use load::{load, parse, schema};
-pub use locate::position_of;
+pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_errors};
 pub use names::{DisplayNames, HostRole};
+pub use overrides::ScenarioOverride;
 pub use plan::{
     ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults, HostSelector,
     NetworkPlan, NodePlan, PathFault, PathPlan, Paths, Plan, SENTINEL, SentinelAction,
@@ -41,9 +47,12 @@ pub use rebound_server::valkey::{behaviour_named, defect_named};
 
 pub use real::{RealServerCondition, RealServerPlan, ServerSetting};
 pub use rebound_server::text::{
-    escape, hint, is_unprintable, nearest, no_such, quoted, shell_path, shell_word, truncate,
+    escape, hint, is_unprintable, nearest, no_such, portable_file_name, quoted, shell_path,
+    shell_word, truncate,
 };
-pub use replay_command::replay_command;
+pub use replay_command::{replay_command, scenario_arguments};
+pub use schema::schema;
+pub use syntax::{SCENARIO_EXTENSIONS, decode_text, position_of, resembles_scenario};
 
 #[cfg(test)]
 mod tests;

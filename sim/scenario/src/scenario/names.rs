@@ -141,6 +141,12 @@ impl<'a> DisplayNames<'a> {
         }
     }
 
+    /// Returns the name by which a scenario refers to `addr`: that of its node, or else its host.
+    pub fn host_at(&self, addr: Addr) -> &'a str {
+        let entry = self.plan.addresses.entry(addr);
+        entry.node.map_or(&entry.host, |node| self.node(node))
+    }
+
     /// Returns the address that a node replicates from at the start.
     pub fn first_primary(&self, node: NodeId) -> Option<Addr> {
         self.plan.nodes[usize::from(node.0)]

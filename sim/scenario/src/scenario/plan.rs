@@ -3,6 +3,7 @@
 use super::check_config::CheckConfig;
 use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
+use super::overrides::ScenarioOverride;
 use super::real::RealServerPlan;
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
@@ -25,9 +26,11 @@ pub struct Plan {
     pub name: String,
     /// The path of the file, for replay commands, or the name if there is no file.
     pub path: String,
-    /// Hash of the scenario file's contents.
+    /// The overrides that were applied to the file.
+    pub overrides: Vec<ScenarioOverride>,
+    /// Hash of the scenario file's contents and of the overrides.
     pub hash: u128,
-    /// The scenario's JSON document.
+    /// The scenario's JSON document in canonical spelling, with the overrides applied.
     pub written: Arc<Value>,
     /// `true` if `rebound conform` also runs it on real servers.
     pub live: bool,

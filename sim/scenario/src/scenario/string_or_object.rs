@@ -76,6 +76,13 @@ impl<'de> Deserialize<'de> for Latency {
                     .map_err(E::custom)
             }
 
+            fn visit_u64<E: de::Error>(self, number: u64) -> Result<Latency, E> {
+                match number {
+                    0 => self.visit_str("0"),
+                    _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
+                }
+            }
+
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Latency, A::Error> {
                 DelayDistributionShape::deserialize(MapAccessDeserializer::new(map))
                     .map(Latency::Shape)
@@ -131,6 +138,13 @@ impl<'de> Deserialize<'de> for ClientStartWindow {
             fn visit_str<E: de::Error>(self, text: &str) -> Result<ClientStartWindow, E> {
                 let at = Duration::parse(text).map_err(E::custom)?;
                 Ok(ClientStartWindow { from: at, to: at })
+            }
+
+            fn visit_u64<E: de::Error>(self, number: u64) -> Result<ClientStartWindow, E> {
+                match number {
+                    0 => self.visit_str("0"),
+                    _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
+                }
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ClientStartWindow, A::Error> {

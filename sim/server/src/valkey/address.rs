@@ -1,5 +1,7 @@
 //! Server addresses: a host name and a port, compared as strings.
 
+use std::net::Ipv6Addr;
+
 use rebound_engine::hashed;
 
 /// An index into the [`AddressBook`].
@@ -35,22 +37,43 @@ pub struct AddressBook {
     entries: Vec<AddressEntry>,
     /// The client-facing address of each node in cluster mode.
     endpoints: Vec<Addr>,
+    /// The name of each node: its host, or `host:port`.
+    names: Vec<String>,
+}
+
+/// Splits `HOST`, `HOST:PORT`, `IPV6`, `[IPV6]` or `[IPV6]:PORT`. Returns `None` for anything else.
+pub fn split_host_and_port(name: &str) -> Option<(&str, Option<u16>)> {
+    let is_ipv6 = |host: &str| host.parse::<Ipv6Addr>().is_ok();
+    if is_ipv6(name) {
+        return Some((name, None));
+    }
+    let (host, port) = match name.rsplit_once(':').filter(|_| !name.ends_with(']')) {
+        Some((host, port)) => (host, Some(port.parse().ok().filter(|port| *port > 0)?)),
+        None => (name, None),
+    };
+    let bare = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
+    // `CLUSTER NODES` prints an IPv6 address and its port without brackets.
+    let is_plain = bare.is_none() && !host.is_empty() && !host.contains([':', '[', ']']);
+    let host = bare.unwrap_or(host);
+    (is_plain || is_ipv6(host)).then_some((host, port))
 }
 
 impl AddressBook {
-    /// Creates a book from the nodes' announced addresses, in order.
+    /// Creates a book from the nodes' names and ports, in order. A name is a host or `host:port`.
     pub fn new(nodes: impl IntoIterator<Item = (String, u16)>) -> AddressBook {
-        let entry = |(index, (host, port))| AddressEntry {
-            host,
+        let (names, ports): (Vec<String>, Vec<u16>) = nodes.into_iter().unzip();
+        let entry = |(index, (name, port)): (usize, (&String, u16))| AddressEntry {
+            host: (split_host_and_port(name).map_or(&**name, |(host, _)| host)).to_owned(),
             port,
             node: Some(NodeId(
                 u16::try_from(index).expect("fewer than 65,536 nodes"),
             )),
         };
-        let entries: Vec<AddressEntry> = nodes.into_iter().enumerate().map(entry).collect();
+        let entries: Vec<AddressEntry> = names.iter().zip(ports).enumerate().map(entry).collect();
         AddressBook {
             endpoints: (0..entries.len()).map(|n| Addr(n as u16)).collect(),
             entries,
+            names,
         }
     }
 
@@ -68,11 +91,16 @@ impl AddressBook {
     }
 
     /// Returns the address with this host and port, adding it if it is new. Like `findReplica`
-    /// (8.0.1, replication.c:4739), this compares hosts case-insensitively, without DNS.
+    /// (8.0.1, replication.c:4739), this compares hosts case-insensitively, without DNS. A node's
+    /// name also stands for its host.
     ///
     /// # Errors
     /// Fails if the book is full.
     pub fn intern(&mut self, host: &str, port: u16) -> Result<Addr, String> {
+        let named = self.names.iter().position(|name| name == host);
+        let host = &named
+            .map_or(host, |node| &self.entries[node].host)
+            .to_owned();
         let known =
             |entry: &AddressEntry| entry.port == port && entry.host.eq_ignore_ascii_case(host);
         let index = self.entries.iter().position(known).unwrap_or_else(|| {
@@ -106,12 +134,9 @@ impl AddressBook {
         self.entries[usize::from(addr.0)].node
     }
 
-    /// Returns the nodes and their host names, in order.
+    /// Returns the nodes and their names, in order.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &str)> {
-        self.entries.iter().filter_map(|entry| {
-            let node = entry.node?;
-            Some((node, entry.host.as_str()))
-        })
+        (0..).map(NodeId).zip(self.names.iter().map(String::as_str))
     }
 
     /// Returns the announced address of `node`.

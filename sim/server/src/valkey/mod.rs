@@ -27,7 +27,7 @@ mod sync_slots;
 mod topology;
 mod version;
 
-pub use address::{Addr, AddressBook, AddressEntry, NodeId};
+pub use address::{Addr, AddressBook, AddressEntry, NodeId, split_host_and_port};
 pub use data::{Dataset, MgetValueTable, StoredValue, WriteResult};
 pub use dropped::{DropCause, DroppedWrites};
 pub use epoch::Epoch;
@@ -60,6 +60,7 @@ pub use server::{
 };
 pub use sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
 pub use topology::{ClusterSlotsReplies, TopologyRange};
+pub use version::canonical_version;
 pub use version::{
     BEHAVIOURS, BaseVersion, Behaviour, BehaviourRule, Binaries, BlockedClients, BroadcastPolicy,
     ClusterRules, CombinationError, CountedVoteRefusals, Demotion, DualChannelReply, ElectionDelay,

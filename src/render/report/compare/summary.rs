@@ -77,7 +77,12 @@ fn worst_run(
     id: &str,
 ) -> Vec<Cell> {
     let seed = &found.worst_seed;
-    let line = command_line::replay(&scenario.scenario_path, &scenario.scenario, seed, behaviour);
+    let file = command_line::scenario(
+        &scenario.scenario_path,
+        &scenario.scenario,
+        &scenario.overrides,
+    );
+    let line = command_line::for_seed("replay", &file, seed, behaviour);
     vec![
         Cell::html(markup!("<span id=\"{}\">{}</span>", id, behaviour)),
         Cell::text(check),

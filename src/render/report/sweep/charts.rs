@@ -1,7 +1,7 @@
 //! The charts of a sweep: verdicts, chains and bounces, outages, redirects by seed and time.
 
 use rebound_sim::results::{HeatMap, HeatMapRow, HistogramBucket, SweepDetailReport, SweepReport};
-use rebound_sim::scenario::{shell_path, shell_word};
+use rebound_sim::scenario::shell_word;
 use serde::Serialize;
 
 use super::summary::replay_line;
@@ -10,7 +10,7 @@ use crate::render::html::chart::{
     heat_map, histogram, range, share_bar,
 };
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
-use crate::render::text::format::{grouped, scenario_file, share, short_span};
+use crate::render::text::format::{grouped, share, short_span};
 
 /// Renders the bar of runs by verdict.
 pub fn verdicts(report: &SweepReport) -> Markup {
@@ -176,7 +176,6 @@ fn from_histogram(report: &SweepReport) -> Vec<Bin> {
 
 /// Renders a note on how to get the charts that need `--detail`.
 pub fn without_detail(report: &SweepReport) -> Markup {
-    let path = scenario_file(&report.scenario_path, &report.scenario);
     markup!(
         "<section>\n<h2>Unavailability, and redirects over time</h2>\n<p class=\"note\">This \
          report has neither the distribution of outages nor the times of redirects. To get \
@@ -184,7 +183,7 @@ pub fn without_detail(report: &SweepReport) -> Markup {
          <code>--detail</code>.</p>\n</section>\n",
         command(&format!(
             "rebound report {} --seeds {} {}",
-            shell_path(&path),
+            crate::render::report::command_line::scenario_of(report),
             shell_word(&format!("{}..{}", report.seeds.from, report.seeds.to)),
             crate::render::text::format::behaviour_options(&report.behaviour)
         ))

@@ -72,8 +72,8 @@ fn note(report: &SweepReport) -> Markup {
         .filter(|metric| !is_checked(*metric));
     let compared: Vec<&str> = compared.map(Metric::words).collect();
     let cause = report.flagged_seeds.first.first().map(|seed| {
-        let scenario = (&*report.scenario_path, &*report.scenario);
-        let line = command_line::for_seed("cause", scenario, seed, &report.behaviour);
+        let scenario = command_line::scenario_of(report);
+        let line = command_line::for_seed("cause", &scenario, seed, &report.behaviour);
         markup!(
             " This command finds the root cause of one run: {}",
             command(&line)

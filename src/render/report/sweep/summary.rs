@@ -180,9 +180,9 @@ fn lowest(what: &str, seeds: &SeedList) -> Markup {
 
 /// Returns the `rebound replay` command for a seed.
 pub fn replay_line(report: &SweepReport, seed: &str) -> String {
-    command_line::replay(
-        &report.scenario_path,
-        &report.scenario,
+    command_line::for_seed(
+        "replay",
+        &command_line::scenario_of(report),
         seed,
         &report.behaviour,
     )

@@ -174,7 +174,10 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
     let requested = versions.requested.iter().map(|name| name.trim());
     let mut warnings = Vec::new();
     for name in requested.chain(own).chain(of_nodes) {
-        let version = name.split(['+', ' ']).next().unwrap_or(name);
+        let version = name.split('+').next().unwrap_or(name);
+        let version = version.split(" but ").next().unwrap_or(version);
+        let canonical = rebound_sim::valkey::canonical_version(version);
+        let version = canonical.as_deref().unwrap_or(version);
         let Some(simulated) = Behaviour::named(version).map(|it| it.base.name()) else {
             continue;
         };

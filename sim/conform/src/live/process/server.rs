@@ -56,7 +56,7 @@ impl LiveProcess {
     ) -> Result<LiveProcess, LiveError> {
         let saves = has_shutdown(plan);
         let plan = &plan.nodes[usize::from(node.0)];
-        let folder = root.join(&plan.name);
+        let folder = root.join(rebound_sim::scenario::portable_file_name(&plan.name));
         let mut lines = configuration(plan, &folder, ports, binary.is_at_least(7, 0));
         if saves && plan.config.persistence != Persistence::None {
             // This save point is never reached, but having one makes `SHUTDOWN` save.

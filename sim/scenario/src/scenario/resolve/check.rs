@@ -5,19 +5,33 @@ use serde_json::{Map, Value};
 
 use super::{FieldError, LONGEST_RUN, Result};
 use rebound_engine::Duration;
-use rebound_server::text::quoted;
+use rebound_server::text::{is_unprintable, quoted};
 
 /// The maximum loss rate in parts per million. Above it, nothing gets through.
 pub(crate) const MAX_LOSS_PPM: u32 = 500_000;
 
-/// Requires a name that is safe in commands, options and file names.
+/// Requires one line of text.
+pub(crate) fn scenario_name(name: &str) -> Result<()> {
+    if name.trim().is_empty() || name.chars().count() > 100 || name.contains(is_unprintable) {
+        bail!(
+            "name",
+            "name {}: expected 1 to 100 characters on one line",
+            quoted(name)
+        );
+    }
+    Ok(())
+}
+
+/// Requires a host name or an address, which is one word in commands and names of random choices.
 pub(crate) fn identifier(path: &str, name: &str) -> Result<()> {
-    let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
-    let starts = name.starts_with(|c: char| c.is_ascii_alphanumeric());
-    if !starts || name.len() > 64 || !name.chars().all(fits) {
+    let fits = |c: char| c.is_alphanumeric() || "-_.:[]".contains(c);
+    let starts = name.starts_with(|c: char| !"-_.]".contains(c));
+    // A host name has up to 253 bytes (RFC 1035), and a port follows.
+    if !starts || name.len() > 259 || !name.chars().all(fits) {
         bail!(
             path,
-            "name {}: expected 1 to 64 letters, digits, \"-\", \"_\" or \".\", beginning with a letter or digit",
+            "name {}: expected one word of letters, digits, \"-\", \"_\" or \".\" that begins with a \
+             letter or digit, or an address such as \"10.0.0.1:6379\"",
             quoted(name)
         );
     }

@@ -115,6 +115,15 @@ fn resolve_group(
     })
 }
 
+/// Returns the preset of a group without a `policy`.
+pub fn default_preset(in_cluster: bool) -> &'static str {
+    if in_cluster {
+        "valkey-go-cluster"
+    } else {
+        "valkey-go"
+    }
+}
+
 fn resolve_policy(
     path: &str,
     choice: Option<&ClientPolicySpec>,
@@ -122,10 +131,7 @@ fn resolve_policy(
     names: &NameTable<'_>,
 ) -> Result<Policy> {
     let default = ClientPolicySpec {
-        preset: match cluster {
-            None => "valkey-go".to_owned(),
-            Some(_) => "valkey-go-cluster".to_owned(),
-        },
+        preset: default_preset(cluster.is_some()).to_owned(),
         overrides: serde_json::Map::new(),
     };
     let choice = choice.unwrap_or(&default);

@@ -1,6 +1,6 @@
 //! Validation of a scenario file and its conversion to a plan.
 //!
-//! It stops at the first error, so that the user gets one message about one field.
+//! It stops at the first error. `recovery` finds the others.
 
 /// Returns early with a [`FieldError`] at `$path`. The other arguments are those of `format!`.
 macro_rules! bail {
@@ -22,6 +22,7 @@ mod real;
 mod sentinel;
 mod timeline;
 
+pub(super) use self::clients::default_preset;
 pub(super) use self::network::is_default_latency;
 
 use self::names::NameTable;
@@ -52,7 +53,7 @@ type Result<T> = std::result::Result<T, FieldError>;
 
 /// Resolves a scenario. `hash` and `written` are the hash and the JSON document of its file.
 pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
-    check::identifier("name", &scenario.name)?;
+    check::scenario_name(&scenario.name)?;
     let default = BehaviourName("8.0.0-rc1".into());
     let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
     let limits = limits(&scenario.phases, &scenario.budget)?;
@@ -98,6 +99,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     let plan = Plan {
         name: scenario.name.clone(),
         path: path.to_owned(),
+        overrides: Vec::new(),
         hash,
         written: Arc::new(written),
         live: scenario.live,

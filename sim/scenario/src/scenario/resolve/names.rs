@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use super::nodes::DNS_NAME_PORT;
 use super::sentinel::DEFAULT_SENTINELS;
 use super::{FieldError, Result, check};
-use crate::scenario::format::ScenarioFile;
+use crate::scenario::format::{DnsName, ScenarioFile};
 use crate::scenario::plan::{HostSelector, SENTINEL};
 use crate::scenario::string_or_object::{BehaviourName, NameList, PathEndHosts};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::text::{no_such, quoted};
 use rebound_server::valkey::behaviour_named;
-use rebound_server::valkey::{Addr, AddressBook, Behaviour, NodeId};
+use rebound_server::valkey::{Addr, AddressBook, Behaviour, NodeId, split_host_and_port};
 
 /// The maximum number of nodes, and of DNS names.
 const MAX_NODES: usize = 16;
@@ -272,6 +273,51 @@ impl<'s> NameTable<'s> {
             }
         }
     }
+}
+
+/// Returns the nodes' addresses. A name of the form `host:port` gives both.
+pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
+    let mut nodes: Vec<(&str, u16)> = Vec::new();
+    for (index, node) in scenario.nodes.iter().enumerate() {
+        let at = |field: &str| format!("nodes[{index}].{field}");
+        let Some((host, in_name)) = split_host_and_port(&node.name) else {
+            bail!(
+                at("name"),
+                "name {}: expected HOST, HOST:PORT or [IPV6]:PORT, with a port from 1 to 65535",
+                quoted(&node.name)
+            );
+        };
+        let port = node.port.or(in_name).unwrap_or(6379);
+        check::between(at("port"), port, 1, 65_535)?;
+        if let Some(other) = in_name.filter(|other| *other != port) {
+            bail!(
+                at("port"),
+                "found {port}, but the name says {other}: expected one port"
+            );
+        }
+        let is_same = |it: &(&str, u16)| it.0.eq_ignore_ascii_case(host) && it.1 == port;
+        if let Some(other) = nodes.iter().position(is_same) {
+            bail!(
+                at("name"),
+                "nodes[{other}] has this host and port: expected another address"
+            );
+        }
+        nodes.push((host, port));
+    }
+    for (index, DnsName { name, .. }) in scenario.names.iter().enumerate() {
+        let is_taken = |it: &(&str, u16)| it.0.eq_ignore_ascii_case(name) && it.1 == DNS_NAME_PORT;
+        if split_host_and_port(name) != Some((name, None)) || nodes.iter().any(is_taken) {
+            bail!(
+                format!("names[{index}].name"),
+                "name {}: expected a host without a port, and not that of a node",
+                quoted(name)
+            );
+        }
+    }
+    let named = scenario.nodes.iter().zip(nodes);
+    Ok(AddressBook::new(
+        named.map(|(node, (_, port))| (node.name.clone(), port)),
+    ))
 }
 
 /// Bounds the number of names. This comes first, because the search for duplicates is quadratic.

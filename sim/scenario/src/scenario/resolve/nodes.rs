@@ -20,8 +20,6 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
     let mut nodes = Vec::with_capacity(written.len());
     for (index, node) in written.iter().enumerate() {
         let path = format!("nodes[{index}]");
-        let port = u64::from(node.port.unwrap_or(6379));
-        check::between(format!("{path}.port"), port, 1, 65_535)?;
         nodes.push(NodePlan {
             name: node.name.clone(),
             replica_of: primary_of(&path, node, written)?,
@@ -46,10 +44,7 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
             second.name
         );
     }
-    let addresses = AddressBook::new(
-        (written.iter()).map(|node| (node.name.clone(), node.port.unwrap_or(6379))),
-    );
-    Ok((nodes, addresses))
+    Ok((nodes, names::address_book(scenario)?))
 }
 
 /// Returns the initial targets of each DNS name, and adds its address after those of the nodes.

@@ -178,8 +178,8 @@ fn contradictions() {
 fn numbers_out_of_range() {
     check_mistakes(
         r#"
-        /name | "a/b" | name | 1 to 64 letters
-        /name | "" | name | 1 to 64 letters
+        /name | "a\nb" | name | on one line
+        /name | "" | name | 1 to 100 characters
         /nodes | [] | nodes | 0 nodes: expected 1 to 16
         /nodes/0/name | "two words" | nodes[0].name | letters, digits
         /nodes/0/port | 0 | nodes[0].port | expected 1 to 65535

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod mistakes;
+mod spellings;
 mod texts;
 
 use std::path::{Path, PathBuf};

@@ -14,8 +14,8 @@ fn invalid_texts_are_rejected() {
             "{\"name\": \"x\",",
             &["test.json:1:13: the JSON ends too early", "truncated?"],
         ),
-        ("{'name': 1}", &["test.json:1:2: not JSON"]),
-        ("{\"name\": \"x\"} x", &["not JSON: trailing characters"]),
+        ("{\"name\" 1}", &["test.json:1:9: not JSON"]),
+        ("{\"name\": \"x\"} x", &["test.json:1:15: not JSON"]),
         ("# comment", &["not JSON"]),
         (
             "[]",

@@ -8,6 +8,7 @@ use super::base::BaseVersion;
 use super::behaviour::{BEHAVIOURS, Behaviour};
 use super::defect::InjectedDefect;
 use super::remedy::{Remedies, Remedy, RemedyTargetRule};
+use super::spelling::canonical_version;
 use crate::text::{hint, no_such, quoted};
 
 /// An error in the name of a behaviour.
@@ -134,6 +135,7 @@ impl Behaviour {
     /// Looks up a behaviour. These forms are accepted:
     ///
     /// - a name or alias in [`BEHAVIOURS`], or a release number such as `8.0.7`;
+    /// - another spelling of a version, such as `v8.0.2` or `latest` (see [`canonical_version`]);
     /// - one of those with remedies in any order: `8.0.1+target-holds+idempotent-promotion`;
     /// - any of the above with a defect: `8.0.1 but pause-lifted-early`.
     ///
@@ -148,12 +150,14 @@ impl Behaviour {
                 .ok_or_else(|| CombinationError::UnknownDefect(defect.to_owned()))?;
             return Ok(valid.broken_by(defect).unwrap_or(valid));
         }
-        let is = |name: &str| {
+        let exactly = |name: &str| {
             let known = |b: &&Behaviour| b.name == name || b.aliases.contains(&name);
             let known = BEHAVIOURS.iter().find(known);
             known.or_else(|| Behaviour::of_release(name))
         };
-        if let Some(known) = is(name).or_else(|| super::binaries::registered(name)) {
+        let is = |name: &str| exactly(name).or_else(|| exactly(&canonical_version(name)?));
+        let registered = || super::binaries::registered(name);
+        if let Some(known) = exactly(name).or_else(registered).or_else(|| is(name)) {
             return Ok(known);
         }
         let mut parts = name.split('+');

@@ -13,6 +13,7 @@ mod gate;
 mod redis_rules;
 mod remedy;
 mod rule;
+mod spelling;
 
 pub use base::BaseVersion;
 pub use behaviour::{
@@ -31,3 +32,4 @@ pub use gate::Gate;
 pub use redis_rules::RedisRules;
 pub use remedy::{Remedies, Remedy, RemedyTargetRule};
 pub use rule::BehaviourRule;
+pub use spelling::canonical_version;

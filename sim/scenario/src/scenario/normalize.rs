@@ -1,0 +1,305 @@
+//! Conversion of the spellings that people use to the canonical ones of a scenario document.
+//!
+//! Everything after this step, including stored copies of the document, sees only canonical keys
+//! and values, and no password.
+
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use super::error::FieldError;
+use super::json_path::{join, strip_key};
+use rebound_server::sentinel::SentinelRelease;
+use rebound_server::text::quoted;
+use rebound_server::valkey::{Behaviour, Config, ConfigSetting, Parameter, canonical_version};
+
+type JsonObject = Map<String, Value>;
+
+/// The settings whose value is a password in valkey.conf, and a boolean in a scenario.
+pub(super) const PASSWORD_SETTINGS: [&str; 2] = ["requirepass", "primaryauth"];
+
+/// The settings of sentinel.conf, their fields, and whether a bare number means milliseconds.
+pub(super) const SENTINEL_SETTINGS: [(&str, &str, bool); 5] = [
+    ("down-after-milliseconds", "down_after", true),
+    ("failover-timeout", "failover_timeout", true),
+    ("parallel-syncs", "parallel_syncs", false),
+    ("master-reboot-down-after-period", "reboot_down_after", true),
+    (
+        "primary-reboot-down-after-period",
+        "reboot_down_after",
+        true,
+    ),
+];
+
+/// The outcome of [`normalize`].
+#[derive(Default)]
+pub(super) struct Normalization {
+    /// The canonical and the written path of each renamed field.
+    renamed: Vec<(String, String)>,
+    /// The errors, at written paths.
+    pub errors: Vec<FieldError>,
+    pub removed_password: bool,
+}
+
+/// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
+pub(super) fn normalize(document: &mut Value) -> Normalization {
+    let mut state = Normalization::default();
+    let Some(root) = document.as_object_mut() else {
+        return state;
+    };
+    state.servers("", root);
+    for (path, node) in entries(root, "nodes") {
+        state.servers(&path, node);
+        let slots = node.get_mut("slots").and_then(Value::as_array_mut);
+        slots.into_iter().flatten().for_each(number_to_text);
+    }
+    for (path, expectation) in entries(root, "expect") {
+        state.rename(&path, expectation, "behaviors", "behaviours");
+        let names = expectation.get_mut("behaviours");
+        (names.and_then(Value::as_array_mut).into_iter().flatten()).for_each(version);
+    }
+    for (_, group) in entries(root, "clients") {
+        let preset = match group.get_mut("policy") {
+            Some(Value::Object(policy)) => policy.get_mut("preset"),
+            policy => policy,
+        };
+        if let Some(Value::String(name)) = preset
+            && rebound_client::preset(name).is_some()
+        {
+            name.make_ascii_lowercase();
+        }
+    }
+    for list in ["timeline", "faults"] {
+        (root.get_mut(list).into_iter()).for_each(|steps| state.step_versions(list, steps));
+    }
+    if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
+        state.sentinel(sentinel);
+    }
+    state
+}
+
+/// Returns the objects in the list `key`, with their paths.
+fn entries<'d>(
+    root: &'d mut JsonObject,
+    key: &'d str,
+) -> impl Iterator<Item = (String, &'d mut JsonObject)> {
+    let items = root.get_mut(key).and_then(Value::as_array_mut);
+    (items.into_iter().flatten().enumerate())
+        .filter_map(move |(index, item)| Some((format!("{key}[{index}]"), item.as_object_mut()?)))
+}
+
+impl Normalization {
+    /// Returns `path` with the keys that the author wrote.
+    pub fn written_path(&self, path: &str) -> String {
+        let mut renamed = self.renamed.iter();
+        let written = renamed.find_map(|(canonical, written)| {
+            Some(format!("{written}{}", strip_key(path, canonical)?))
+        });
+        written.unwrap_or_else(|| path.to_owned())
+    }
+
+    fn rename(&mut self, path: &str, object: &mut JsonObject, written: &str, canonical: &str) {
+        if written == canonical {
+            return;
+        }
+        let Some(value) = object.remove(written) else {
+            return;
+        };
+        if object.contains_key(canonical) {
+            let message = format!(
+                "duplicate field: it also stands here as {}",
+                quoted(canonical)
+            );
+            self.errors
+                .push(FieldError::new(join(path, written), message));
+        } else {
+            object.insert(canonical.to_owned(), value);
+            self.renamed
+                .push((join(path, canonical), join(path, written)));
+        }
+    }
+
+    fn behaviour(&mut self, path: &str, object: &mut JsonObject) {
+        self.rename(path, object, "behavior", "behaviour");
+        object.get_mut("behaviour").into_iter().for_each(version);
+    }
+
+    /// Normalizes each `behaviour` in steps or faults.
+    fn step_versions(&mut self, path: &str, value: &mut Value) {
+        if let Value::Array(items) = value {
+            for (index, item) in items.iter_mut().enumerate() {
+                self.step_versions(&format!("{path}[{index}]"), item);
+            }
+        } else if let Value::Object(fields) = value {
+            self.behaviour(path, fields);
+            for (key, inner) in fields {
+                self.step_versions(&join(path, key), inner);
+            }
+        }
+    }
+
+    /// Normalizes the fields that a scenario and a node have in common.
+    fn servers(&mut self, path: &str, section: &mut JsonObject) {
+        self.behaviour(path, section);
+        for key in ["config", "server_config"] {
+            // Validation would quote the text, which is probably a valkey.conf with its passwords.
+            if section.get(key).is_some_and(Value::is_string) {
+                section.remove(key);
+                let message = "found a string, expected an object with keys of valkey.conf";
+                self.errors.push(FieldError::new(join(path, key), message));
+            }
+        }
+        let Some(Value::Object(config)) = section.get_mut("config") else {
+            return;
+        };
+        let (path, defaults) = (join(path, "config"), fields_of(&Config::default()));
+        for written in config.keys().cloned().collect::<Vec<_>>() {
+            let key = setting_name(&written);
+            let parameter = Parameter::ALL.iter().find(|it| it.name() == key);
+            if parameter.is_none() && !defaults.contains_key(&key) {
+                continue;
+            }
+            let value = &mut config[&written];
+            if !PASSWORD_SETTINGS.contains(&&*key) {
+                setting_value(parameter.copied(), defaults.get(&key), value);
+            } else if !value.is_boolean() {
+                let text = scalar_text(value);
+                *value = (!value.is_null() && text.is_none_or(|it| sets_password(&it))).into();
+                self.removed_password = true;
+            }
+            self.rename(&path, config, &written, &key);
+        }
+    }
+
+    fn sentinel(&mut self, sentinel: &mut JsonObject) {
+        for (setting, field, is_millis) in SENTINEL_SETTINGS {
+            if let Some(value) = sentinel.get_mut(setting)
+                && let Some(number) = scalar_text(value).and_then(|it| it.parse::<u64>().ok())
+            {
+                *value = match (field, number) {
+                    // Zero turns this limit off (sentinel.conf).
+                    ("reboot_down_after", 0) => Value::Null,
+                    _ if is_millis => format!("{number}ms").into(),
+                    _ => number.into(),
+                };
+            }
+            self.rename("sentinel", sentinel, setting, field);
+        }
+        (sentinel.get_mut("version").into_iter()).for_each(sentinel_version);
+    }
+}
+
+/// Returns whether `text` is a password, and not a way to write that there is none.
+pub(super) fn sets_password(text: &str) -> bool {
+    !["", "\"\"", "''", "no", "false"].contains(&&*text.to_ascii_lowercase())
+}
+
+/// Returns the current name of a setting of valkey.conf. Valkey's aliases have `slave` for
+/// `replica` and `master` for `primary` (9.1.2, `static_configs` in config.c).
+pub(super) fn setting_name(written: &str) -> String {
+    let name = written.to_ascii_lowercase();
+    name.replace("slave", "replica")
+        .replace("master", "primary")
+}
+
+fn fields_of(config: &Config) -> JsonObject {
+    let value = serde_json::to_value(config).unwrap_or_default();
+    serde_json::from_value(value).unwrap_or_default()
+}
+
+fn scalar_text(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.trim().to_owned()),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
+    }
+}
+
+/// Converts a value in the syntax of valkey.conf to the type of its field, which `default` shows.
+fn setting_value(parameter: Option<Parameter>, default: Option<&Value>, value: &mut Value) {
+    let Some(text) = scalar_text(value) else {
+        return;
+    };
+    let converted = match default {
+        Some(Value::Bool(_)) => match &*text.to_ascii_lowercase() {
+            "yes" | "true" => Some(true.into()),
+            "no" | "false" => Some(false.into()),
+            _ => None,
+        },
+        Some(Value::Number(_)) => {
+            let is_size = parameter.is_some_and(|it| ConfigSetting::read(it, "1kb").is_ok());
+            let number = if is_size {
+                bytes(&text)
+            } else {
+                text.parse().ok()
+            };
+            number.map(Value::from)
+        }
+        _ => parameter.and_then(|parameter| {
+            let mut config = Config::default();
+            ConfigSetting::read(parameter, &text)
+                .ok()?
+                .apply(&mut config);
+            fields_of(&config).remove(parameter.name())
+        }),
+    };
+    if let Some(converted) = converted {
+        *value = converted;
+    }
+}
+
+/// Parses a size like `memtoull` (8.0.1, util.c): `k` is 1000 and `kb` is 1024.
+fn bytes(text: &str) -> Option<u64> {
+    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let unit: u64 = match &*text[digits.len()..].to_ascii_lowercase() {
+        "" | "b" => 1,
+        "k" => 1_000,
+        "kb" => 1 << 10,
+        "m" => 1_000_000,
+        "mb" => 1 << 20,
+        "g" => 1_000_000_000,
+        "gb" => 1 << 30,
+        _ => return None,
+    };
+    digits.trim_end().parse::<u64>().ok()?.checked_mul(unit)
+}
+
+fn number_to_text(value: &mut Value) {
+    if value.is_number() {
+        *value = value.to_string().into();
+    }
+}
+
+fn version(value: &mut Value) {
+    number_to_text(value);
+    if let Value::String(name) = value
+        && let Some(canonical) = canonical_version(name)
+        && Behaviour::named(&canonical).is_some()
+    {
+        *name = canonical;
+    }
+}
+
+/// Replaces any server version by the name of its Sentinel release.
+fn sentinel_version(value: &mut Value) {
+    version(value);
+    if SentinelRelease::deserialize(&*value).is_ok() {
+        return;
+    }
+    let name = value.as_str().and_then(canonical_version);
+    let Some(name) = name.filter(|name| Behaviour::named(name).is_some()) else {
+        return;
+    };
+    // No Redis has coordinated failovers.
+    let release = if name.starts_with("redis-") {
+        SentinelRelease::V8_0
+    } else {
+        SentinelRelease::of_server(&name)
+    };
+    *value = match release {
+        SentinelRelease::V8_0 => "8.0",
+        SentinelRelease::V9_0_0 => "9.0.0",
+        SentinelRelease::V9_0 => "9.0",
+        SentinelRelease::V9_1_0 => "9.1.0",
+    }
+    .into();
+}

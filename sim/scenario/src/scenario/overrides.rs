@@ -1,0 +1,369 @@
+//! Overrides of single settings of a scenario, as `--set` gives them.
+
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde_json::{Map, Value, json};
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::error::{FieldError, ScenarioError};
+use super::format::{ClientGroupSection, SentinelSection};
+use super::load::validate;
+use super::normalize::{
+    PASSWORD_SETTINGS, SENTINEL_SETTINGS, normalize, sets_password, setting_name,
+};
+use super::plan::{Plan, SENTINEL};
+use super::resolve::default_preset;
+use super::syntax::plain_scalar;
+use rebound_client::{Policy, Workload};
+use rebound_server::text::{nearest, no_such, quoted};
+use rebound_server::valkey::Config;
+
+/// The settings that follow the word `sentinel` in sentinel.conf, and that the model lacks.
+const SENTINEL_SUBCOMMANDS: [&str; 3] =
+    ["resolve-hostnames", "announce-hostnames", "sentinel-user"];
+
+/// A change to one setting of a scenario, written `[TARGET:]KEY=VALUE`.
+///
+/// `KEY` is a setting of valkey.conf or sentinel.conf, a field of `config` or `sentinel`, or a field
+/// of a client group, its policy or its workload. Dots reach nested fields. `TARGET` is a node, a
+/// client group or `sentinel`; without it, the change applies to all nodes or all groups.
+///
+/// It never holds a password: `requirepass=secret` parses as `requirepass=yes`.
+///
+/// ```
+/// use rebound_scenario::scenario::parse;
+///
+/// let plan = parse(r#"{"name": "one", "nodes": [{"name": "a"}]}"#, "one.json")?;
+/// let changed = plan.with_overrides(&["a:repl-backlog-size=64mb".parse()?])?;
+/// assert_eq!(changed.nodes[0].config.repl_backlog_size, 64 << 20);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ScenarioOverride {
+    target: Option<String>,
+    key: String,
+    value: String,
+}
+
+/// The field of a scenario that an override's key refers to.
+enum OverrideField {
+    /// A key of `config`.
+    Config(String),
+    /// The servers' version.
+    Behaviour,
+    /// A field of `sentinel`, or its name in sentinel.conf.
+    Sentinel(String),
+    /// A path in a client group.
+    Client(Vec<String>),
+    /// A key of `server_config`.
+    RealServer,
+}
+
+impl FromStr for ScenarioOverride {
+    type Err = String;
+
+    /// An error never quotes the value, which may be a password.
+    fn from_str(text: &str) -> Result<ScenarioOverride, String> {
+        let (name, value) = text.split_once('=').unwrap_or((text, ""));
+        let (name, mut value) = (name.trim(), value.trim());
+        let (target, key) = match name.rsplit_once(':') {
+            Some((target, key)) => (Some(target), key),
+            None => (None, name),
+        };
+        let is_key = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+        let is_malformed = key.is_empty() || key.len() > 200 || !key.chars().all(is_key);
+        if !text.contains('=') || is_malformed {
+            return Err("expected KEY=VALUE or TARGET:KEY=VALUE, such as repl-timeout=10".into());
+        }
+        let key = key.to_ascii_lowercase();
+        let setting = setting_name(&key);
+        if PASSWORD_SETTINGS.contains(&&*setting) {
+            value = if sets_password(value) { "yes" } else { "no" };
+        } else if key.ends_with("pass") || key.ends_with("password") || setting.ends_with("auth") {
+            return Err(format!(
+                "{key} is a password, which replay commands would show: expected requirepass=yes"
+            ));
+        }
+        Ok(ScenarioOverride {
+            target: target.map(str::to_owned),
+            key,
+            value: value.to_owned(),
+        })
+    }
+}
+
+impl fmt::Display for ScenarioOverride {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.name(), self.value)
+    }
+}
+
+/// Returns the names of the fields of `T`.
+fn field_names<T: JsonSchema>() -> Vec<String> {
+    let schema = schemars::schema_for!(T).to_value();
+    let fields = schema["properties"].as_object().into_iter().flatten();
+    fields.map(|(name, _)| name.clone()).collect()
+}
+
+fn sentinel_field(key: &str) -> Option<OverrideField> {
+    let field = key.replace('-', "_");
+    if SENTINEL_SETTINGS.iter().any(|(name, ..)| *name == key) {
+        return Some(OverrideField::Sentinel(key.to_owned()));
+    }
+    let is_field = field_names::<SentinelSection>().contains(&field);
+    is_field.then_some(OverrideField::Sentinel(field))
+}
+
+fn client_field(key: &str) -> Option<OverrideField> {
+    let key = key.replace('-', "_");
+    let mut path: Vec<String> = key.split('.').map(str::to_owned).collect();
+    if path[0] == "preset" || field_names::<Policy>().contains(&path[0]) && path[0] != "readonly" {
+        path.insert(0, "policy".to_owned());
+    } else if field_names::<Workload>().contains(&path[0]) {
+        path.insert(0, "workload".to_owned());
+    } else if path[0] == "name" || !field_names::<ClientGroupSection>().contains(&path[0]) {
+        return None;
+    }
+    Some(OverrideField::Client(path))
+}
+
+impl ScenarioOverride {
+    /// Returns `[TARGET:]KEY`.
+    pub fn name(&self) -> String {
+        match &self.target {
+            Some(target) => format!("{target}:{}", self.key),
+            None => self.key.clone(),
+        }
+    }
+
+    /// Returns the value as it was written.
+    pub fn value(&self) -> &str {
+        &self.value
+    }
+
+    fn field(&self) -> OverrideField {
+        let key = self.key.as_str();
+        if self.target.as_deref() == Some(SENTINEL) {
+            return sentinel_field(key).unwrap_or(OverrideField::RealServer);
+        }
+        let setting = setting_name(key).replace('_', "-");
+        if field_names::<Config>().contains(&setting) {
+            return OverrideField::Config(setting);
+        }
+        if matches!(key, "behaviour" | "behavior" | "version") {
+            return OverrideField::Behaviour;
+        }
+        (key.strip_prefix("sentinel.").and_then(sentinel_field))
+            .or_else(|| client_field(key))
+            .or_else(|| sentinel_field(key))
+            .unwrap_or(OverrideField::RealServer)
+    }
+
+    /// Checks that the model has this setting. Otherwise only real servers can use it.
+    ///
+    /// # Errors
+    /// A sentence with the nearest key that the model has.
+    pub fn check_modelled(&self) -> Result<(), String> {
+        if !matches!(self.field(), OverrideField::RealServer) {
+            return Ok(());
+        }
+        let known = [
+            field_names::<Config>(),
+            field_names::<Policy>(),
+            field_names::<Workload>(),
+            field_names::<SentinelSection>(),
+        ];
+        let mut known: Vec<&str> = known.iter().flatten().map(String::as_str).collect();
+        known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
+        let near = nearest(&self.key, &known);
+        let near = near.map_or(String::new(), |it| format!(" (nearest: {})", quoted(it)));
+        Err(format!(
+            "the model has no setting or client parameter {}{near}; with --server PATH it is \
+             passed to real servers",
+            quoted(&self.key)
+        ))
+    }
+
+    /// Returns the value as JSON. Only a list or an object needs JSON's syntax.
+    fn json_value(&self) -> Value {
+        match serde_json::from_str(&self.value) {
+            Ok(value @ (Value::Array(_) | Value::Object(_) | Value::String(_))) => value,
+            _ if self.value.is_empty() => "".into(),
+            _ => plain_scalar(&self.value),
+        }
+    }
+
+    /// Applies the override to a scenario's JSON document, and leaves that in canonical form. This
+    /// does not validate the value; [`Plan::with_overrides`] does.
+    ///
+    /// # Errors
+    /// If the scenario has nothing that the override could apply to.
+    pub fn apply(&self, document: &mut Value) -> Result<(), String> {
+        if !document.is_object() {
+            return Err("expected a scenario, which is an object".to_owned());
+        }
+        normalize(document);
+        let value = self.json_value();
+        let is_subcommand = SENTINEL_SUBCOMMANDS.contains(&&*self.key);
+        match self.field() {
+            OverrideField::Config(key) => self.set_on_nodes(document, &["config", &key], value)?,
+            OverrideField::Behaviour => self.set_on_nodes(document, &["behaviour"], value)?,
+            OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,
+            OverrideField::Sentinel(key) => {
+                let sentinel = self.sentinel_section(document)?;
+                if let Some((_, field, _)) = SENTINEL_SETTINGS.iter().find(|it| it.0 == key) {
+                    remove(sentinel, &[field]);
+                }
+                set(sentinel, &[&key], value);
+            }
+            OverrideField::RealServer
+                if is_subcommand || self.target.as_deref() == Some(SENTINEL) =>
+            {
+                let prefix = if is_subcommand { "sentinel " } else { "" };
+                let key = format!("{prefix}{}", self.key);
+                let sentinel = self.sentinel_section(document)?;
+                set(sentinel, &["server_config", &key], value);
+            }
+            OverrideField::RealServer => {
+                self.set_on_nodes(document, &["server_config", &self.key], value)?;
+            }
+        }
+        let error = normalize(document).errors.into_iter().next();
+        error.map_or(Ok(()), |error| Err(error.message))
+    }
+
+    fn sentinel_section<'d>(&self, document: &'d mut Value) -> Result<&'d mut Value, String> {
+        if self.target.as_deref().is_some_and(|it| it != SENTINEL) {
+            return Err("all Sentinels share this setting: expected it without a name".to_owned());
+        }
+        let section = document.get_mut(SENTINEL).filter(|it| it.is_object());
+        section.ok_or_else(|| "the scenario has no Sentinels".to_owned())
+    }
+
+    /// Returns the entries of the document's `list` that the target selects.
+    fn selected<'d>(
+        &self,
+        document: &'d mut Value,
+        list: &str,
+        (kind, plural): (&str, &str),
+    ) -> Result<Vec<&'d mut Value>, String> {
+        let entries = document.get_mut(list).and_then(Value::as_array_mut);
+        let mut entries: Vec<&mut Value> = entries.into_iter().flatten().collect();
+        if let Some(target) = self.target.as_deref().filter(|target| *target != list) {
+            let names: Vec<&str> = entries
+                .iter()
+                .filter_map(|it| it["name"].as_str())
+                .collect();
+            if !names.contains(&target) {
+                return Err(no_such(kind, plural, target, &names));
+            }
+            entries.retain(|entry| entry["name"] == target);
+        }
+        if entries.is_empty() {
+            return Err(format!("the scenario has no {plural}"));
+        }
+        Ok(entries)
+    }
+
+    fn set_on_nodes(
+        &self,
+        document: &mut Value,
+        path: &[&str],
+        value: Value,
+    ) -> Result<(), String> {
+        let nodes = self.selected(document, "nodes", ("node", "nodes"))?;
+        if self.target.is_some() {
+            (nodes.into_iter()).for_each(|node| set(node, path, value.clone()));
+        } else {
+            // A node's own value would hide the scenario's.
+            nodes.into_iter().for_each(|node| remove(node, path));
+            set(document, path, value);
+        }
+        Ok(())
+    }
+
+    fn set_on_groups(
+        &self,
+        document: &mut Value,
+        path: &[String],
+        value: &Value,
+    ) -> Result<(), String> {
+        let preset = default_preset(!document["cluster"].is_null());
+        let path: Vec<&str> = path.iter().map(String::as_str).collect();
+        for group in self.selected(document, "clients", ("client group", "client groups"))? {
+            match path[..] {
+                ["policy", _, ..] if !group["policy"].is_object() => {
+                    let policy = json!({"preset": group["policy"].as_str().unwrap_or(preset)});
+                    set(group, &["policy"], policy);
+                }
+                // The other parts of the field keep their defaults.
+                ["workload", field, _, ..] if group["workload"][field].is_null() => {
+                    set(group, &path[..2], json!(Workload::default())[field].take());
+                }
+                _ => {}
+            }
+            set(group, &path, value.clone());
+        }
+        Ok(())
+    }
+}
+
+/// Stores `value` at `path`, and creates the objects on the way.
+fn set(mut place: &mut Value, path: &[&str], value: Value) {
+    for key in path {
+        if !place.is_object() {
+            *place = Value::Object(Map::new());
+        }
+        place = &mut place[*key];
+    }
+    *place = value;
+}
+
+fn remove(place: &mut Value, path: &[&str]) {
+    match (path, place) {
+        ([key], Value::Object(fields)) => drop(fields.remove(*key)),
+        ([key, rest @ ..], Value::Object(fields)) => {
+            (fields.get_mut(*key).into_iter()).for_each(|inner| remove(inner, rest));
+        }
+        _ => {}
+    }
+}
+
+impl Plan {
+    /// Returns the plan of this scenario with `overrides` applied in order, after those that it
+    /// already has. Its hash and its replay commands include them.
+    ///
+    /// # Errors
+    /// If an override does not apply, or the result is invalid.
+    pub fn with_overrides(&self, overrides: &[ScenarioOverride]) -> Result<Plan, ScenarioError> {
+        if overrides.is_empty() {
+            return Ok(self.clone());
+        }
+        let fail = |blamed: &[ScenarioOverride], FieldError { path, message }| {
+            let options = blamed.iter().map(|it| format!(" --set {}", it.name()));
+            ScenarioError {
+                file: format!("{} with{}", self.path, options.collect::<String>()),
+                position: None,
+                path,
+                message,
+            }
+        };
+        let (mut document, mut hash) = (Value::clone(&self.written), self.hash);
+        for change in overrides {
+            (change.apply(&mut document))
+                .map_err(|why| fail(std::slice::from_ref(change), FieldError::new("", why)))?;
+            hash = xxh3_128(format!("{hash:032x} {change}").as_bytes());
+        }
+        let mut plan = validate(&document, &self.path, hash)
+            .map_err(|error| fail(overrides, error.into_inner()))?;
+        plan.overrides = [&self.overrides, overrides].concat();
+        Ok(plan)
+    }
+
+    /// Returns the overrides as text, as reports and checkpoints store them.
+    pub fn override_texts(&self) -> Vec<String> {
+        self.overrides.iter().map(ToString::to_string).collect()
+    }
+}

@@ -1,0 +1,146 @@
+//! Error recovery, so that a file's mistakes are reported together.
+//!
+//! Validation stops at the first mistake. Recovery removes the mistaken value from the document and
+//! validates again. It drops the errors that a removal may have caused.
+
+use serde_json::Value;
+
+use super::error::FieldError;
+use super::json_path::{RemovedValue, remove, split_index, strip_key};
+use rebound_server::text::nearest;
+
+/// The maximum number of times that a document is validated again.
+const MAX_ROUNDS: usize = 50;
+
+/// A mistake, by the stage that found it.
+#[derive(Debug)]
+pub(super) enum ValidationError {
+    /// An unknown or missing field, or a value of the wrong type.
+    Structure(FieldError),
+    /// A value that is out of range, or contradicts another.
+    Meaning(FieldError),
+}
+
+impl ValidationError {
+    pub fn into_inner(self) -> FieldError {
+        match self {
+            ValidationError::Structure(error) | ValidationError::Meaning(error) => error,
+        }
+    }
+}
+
+/// The parts of a scenario that others refer to, each with the parts whose validity depends on it.
+/// The first match counts, and the empty path is the whole scenario.
+const DEPENDENTS: [(&str, &[&str]); 19] = [
+    ("behaviour", &["expect"]),
+    ("checks", &["expect"]),
+    ("config", &["password"]),
+    ("budget", &["clients"]),
+    ("phases", &["phases", "clients", "timeline", "faults"]),
+    ("nodes[].name", &[""]),
+    ("nodes[].config", &["password"]),
+    ("nodes[].*", &["sentinel.primary"]),
+    ("nodes", &[""]),
+    ("clients[].name", &["network", "timeline", "faults"]),
+    ("clients[].*", &[]),
+    ("clients", &["network", "timeline", "faults"]),
+    ("sentinel.count", &[""]),
+    ("sentinel.version", &["timeline", "faults"]),
+    ("sentinel.*", &["sentinel"]),
+    ("sentinel", &[""]),
+    ("cluster", &[""]),
+    ("names", &[""]),
+    ("allow_several_primaries", &["nodes"]),
+];
+
+/// Returns the paths at which an error may be due to the removal of `path`.
+fn dependents(path: &str) -> Vec<String> {
+    let mut paths = Vec::new();
+    let mut pattern = path.to_owned();
+    if let (Some(open), Some(close)) = (path.find('['), path.find(']'))
+        && open < close
+    {
+        // The fields of a list's entry depend on each other.
+        paths.push(path[..=close].to_owned());
+        pattern.replace_range(open + 1..close, "");
+    } else if !path.contains('.') {
+        // An unknown section may be a misspelling of one that others need.
+        let sections = [&["name"][..], &DEPENDENTS.map(|(section, _)| section)].concat();
+        pattern = nearest(path, &sections).unwrap_or(path).to_owned();
+    }
+    let entry = DEPENDENTS
+        .iter()
+        .find(|(part, _)| match part.strip_suffix('*') {
+            Some(start) => pattern.starts_with(start),
+            None => strip_key(&pattern, part).is_some(),
+        });
+    paths.extend(
+        entry
+            .iter()
+            .flat_map(|(_, it)| *it)
+            .map(|&it| it.to_owned()),
+    );
+    paths
+}
+
+/// Converts a path in the document after `removals` to the path in the original document.
+fn original_path(path: &str, removals: &[RemovedValue]) -> String {
+    removals
+        .iter()
+        .rev()
+        .fold(path.to_owned(), |path, removed| {
+            let entry = path.strip_prefix(&removed.parent).and_then(split_index);
+            match (entry, removed.index) {
+                (Some((index, rest)), Some(gap)) if index >= gap => {
+                    format!("{}[{}]{rest}", removed.parent, index + 1)
+                }
+                _ => path,
+            }
+        })
+}
+
+/// Returns the mistakes of `document` that do not depend on each other.
+pub(super) fn independent_errors(
+    mut document: Value,
+    validate: impl Fn(&Value) -> Option<ValidationError>,
+) -> Vec<FieldError> {
+    let (mut errors, mut removals) = (Vec::new(), Vec::new());
+    // The original paths of the values that have lost a part, and of those that depend on one.
+    let (mut incomplete, mut doubtful) = (Vec::<String>::new(), Vec::<String>::new());
+    for _ in 0..MAX_ROUNDS {
+        let Some(error) = validate(&document) else {
+            break;
+        };
+        let is_about_meaning = matches!(error, ValidationError::Meaning(_));
+        let FieldError { path, message } = error.into_inner();
+        let original = original_path(&path, &removals);
+        let covers = |part: &String| part.is_empty() || strip_key(&original, part).is_some();
+        let is_consequence =
+            incomplete.contains(&original) || is_about_meaning && doubtful.iter().any(covers);
+        if !is_consequence {
+            errors.push(FieldError::new(original, message));
+        }
+        let removed = remove(&mut document, &path);
+        let Some(fields) = document.as_object_mut() else {
+            break;
+        };
+        let lacks_name = !fields.contains_key("name");
+        if lacks_name {
+            fields.insert("name".to_owned(), "unnamed".into());
+        }
+        if path.starts_with("nodes[") && !fields.contains_key("cluster") {
+            // The node may have lost its `replica_of`.
+            fields.insert("allow_several_primaries".to_owned(), true.into());
+        }
+        match removed {
+            Some(removed) => {
+                incomplete.push(original_path(&removed.parent, &removals));
+                doubtful.extend(dependents(&original_path(&removed.path, &removals)));
+                removals.push(removed);
+            }
+            None if lacks_name => {}
+            None => break,
+        }
+    }
+    errors
+}

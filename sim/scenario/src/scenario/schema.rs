@@ -1,0 +1,74 @@
+//! The JSON Schema of scenario files: that of the format, widened by the alternative spellings.
+
+use serde_json::{Value, json};
+
+use super::format::ScenarioFile;
+use super::normalize::{PASSWORD_SETTINGS, SENTINEL_SETTINGS};
+use rebound_server::valkey::Parameter;
+
+/// Returns the JSON Schema of scenario files, for editors.
+pub fn schema() -> Value {
+    let mut schema = schemars::schema_for!(ScenarioFile).to_value();
+    add_alias(&mut schema, "behaviour", "behavior");
+    let types = &mut schema["$defs"];
+    add_alias(&mut types["Node"], "behaviour", "behavior");
+    add_alias(&mut types["Expected"], "behaviours", "behaviors");
+    let product = "([a-z0-9./-]+/)?([Vv]alkey|[Rr]edis)";
+    let number = r"(v?[0-9]+(\.[0-9]+){0,2}|latest)";
+    let pattern = format!(r"^({product}[ :_-]?)?{number}(-[a-z0-9.-]+)?(\+[a-z+-]+)?$");
+    let version = json!({"type": ["string", "number"], "pattern": pattern});
+    widen(&mut types["Behaviour"], version.clone());
+    widen(&mut types["Release"], version);
+    for (setting, field, _) in SENTINEL_SETTINGS {
+        add_alias(&mut types["Sentinel"], field, setting);
+        widen(&mut types["Sentinel"]["properties"][setting], digits());
+    }
+    widen_config(&mut types["Config"]);
+    schema
+}
+
+fn digits() -> Value {
+    json!({"type": ["string", "integer"], "pattern": "^[0-9]+$", "minimum": 0})
+}
+
+fn widen_config(config: &mut Value) {
+    let keys = config["properties"].as_object().into_iter().flatten();
+    for key in keys.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+        let property = &mut config["properties"][&key];
+        let is_parameter = Parameter::ALL.iter().any(|it| it.name() == key);
+        if PASSWORD_SETTINGS.contains(&&*key) {
+            widen(property, json!({"type": "string"}));
+        } else if property["type"] == "boolean" {
+            widen(property, json!({"enum": ["yes", "no"]}));
+        } else if property["type"] == "integer" {
+            let size = "^[0-9]+ ?[kKmMgG]?[bB]?$";
+            widen(property, json!({"type": "string", "pattern": size}));
+        } else if is_parameter {
+            widen(property, digits());
+        }
+        let old = match key.as_str() {
+            "primaryauth" => "masterauth".to_owned(),
+            key if key.contains("replicat") || key.contains("migration") => continue,
+            key => key.replace("replica", "slave"),
+        };
+        add_alias(config, &key, &old);
+    }
+}
+
+fn add_alias(object: &mut Value, field: &str, alias: &str) {
+    object["properties"][alias] = object["properties"][field].clone();
+}
+
+/// Makes `schema` accept `alternative` too.
+fn widen(schema: &mut Value, alternative: Value) {
+    if let Some(Value::Array(alternatives)) = schema.get_mut("anyOf") {
+        return alternatives.push(alternative);
+    }
+    let mut narrow = schema.take();
+    for annotation in ["description", "default"] {
+        if let Some(value) = narrow.as_object_mut().and_then(|it| it.remove(annotation)) {
+            schema[annotation] = value;
+        }
+    }
+    schema["anyOf"] = json!([narrow, alternative]);
+}

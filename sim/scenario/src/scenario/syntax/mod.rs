@@ -1,0 +1,217 @@
+//! The text of a scenario as a tree with positions: JSON, JSON with comments, or YAML.
+
+mod encoding;
+mod json;
+mod yaml;
+
+use std::path::Path;
+
+use serde_json::{Map, Value};
+
+use super::error::FieldError;
+use super::json_path::{join, split_index, strip_key};
+use rebound_server::text::quoted;
+
+pub use encoding::decode_text;
+pub(super) use yaml::plain_scalar;
+
+/// The extensions of scenario files, in the order in which a bare name tries them.
+pub const SCENARIO_EXTENSIONS: [&str; 4] = ["json", "jsonc", "yaml", "yml"];
+
+/// The end of a message about a file in another format.
+pub(super) const FORMATS: &str = "expected a scenario in JSON (comments are allowed) or YAML";
+
+/// The maximum nesting of lists and objects.
+const MAX_DEPTH: usize = 100;
+
+/// A value and its place in the text.
+#[derive(Clone, Debug)]
+pub(super) struct SyntaxNode {
+    /// In bytes.
+    offset: usize,
+    content: SyntaxContent,
+}
+
+#[derive(Clone, Debug)]
+enum SyntaxContent {
+    Scalar(Value),
+    List(Vec<SyntaxNode>),
+    Object(Vec<SyntaxField>),
+}
+
+#[derive(Clone, Debug)]
+struct SyntaxField {
+    key: String,
+    /// The key's offset in bytes.
+    offset: usize,
+    value: SyntaxNode,
+}
+
+/// A text that is not well-formed. The message never quotes the text, which may hold a password.
+#[derive(Debug)]
+pub(super) struct ScenarioSyntaxError {
+    /// In bytes.
+    pub offset: usize,
+    pub message: String,
+}
+
+impl ScenarioSyntaxError {
+    fn new(offset: usize, message: impl Into<String>) -> ScenarioSyntaxError {
+        let message = message.into();
+        ScenarioSyntaxError { offset, message }
+    }
+
+    fn too_deep(offset: usize) -> ScenarioSyntaxError {
+        let message = format!("recursion limit exceeded: expected {MAX_DEPTH} levels at most");
+        ScenarioSyntaxError::new(offset, message)
+    }
+}
+
+/// Parses `text`. Its content selects the format, and the extension of `file` decides for a text
+/// that could be either.
+pub(super) fn parse(text: &str, file: &str) -> Result<SyntaxNode, ScenarioSyntaxError> {
+    if is_toml(text) {
+        return Err(ScenarioSyntaxError::new(0, format!("is TOML: {FORMATS}")));
+    }
+    if !text.trim_start().starts_with(['{', '[', '/']) {
+        return yaml::parse(text);
+    }
+    let extension = Path::new(file).extension().and_then(|it| it.to_str());
+    json::parse(text).or_else(|error| match extension {
+        Some("yaml" | "yml") => yaml::parse(text),
+        Some("json" | "jsonc") => Err(error),
+        Some(_) | None => yaml::parse(text).map_err(|_| error),
+    })
+}
+
+/// Returns whether the first line with content is `key = …`, `[table]` or `[[table]]`.
+fn is_toml(text: &str) -> bool {
+    let mut lines = text.lines().map(str::trim);
+    let first = lines.find(|line| !line.is_empty() && !line.starts_with('#'));
+    let line = first.unwrap_or_default();
+    let key = match line.strip_prefix('[') {
+        Some(table) => table
+            .strip_suffix(']')
+            .map(|it| it.trim_matches(['[', ']'])),
+        None => line.split_once('=').map(|(key, _)| key.trim_end()),
+    };
+    key.is_some_and(|key| {
+        key.starts_with(|c: char| c.is_ascii_alphabetic())
+            && (key.chars()).all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
+    })
+}
+
+/// Reads a JSON number. A decimal that a float would alter stays text: 8.10 is not version 8.1.
+fn number(text: &str) -> Option<Value> {
+    let number: serde_json::Number = text.parse().ok()?;
+    let is_decimal = text.contains('.') && text.chars().all(|c| c.is_ascii_digit() || c == '.');
+    Some(if is_decimal && number.to_string() != text {
+        text.into()
+    } else {
+        number.into()
+    })
+}
+
+impl SyntaxNode {
+    /// Converts the tree at `path`, and adds an error for each key that an object repeats.
+    pub fn to_value(&self, path: &str, errors: &mut Vec<FieldError>) -> Value {
+        match &self.content {
+            SyntaxContent::Scalar(value) => value.clone(),
+            SyntaxContent::List(items) => (items.iter().enumerate())
+                .map(|(index, item)| item.to_value(&format!("{path}[{index}]"), errors))
+                .collect(),
+            SyntaxContent::Object(fields) => {
+                let mut object = Map::new();
+                for SyntaxField { key, value, .. } in fields {
+                    let inner = join(path, key);
+                    let value = value.to_value(&inner, errors);
+                    // As in valkey.conf, the last line of a setting counts.
+                    let may_repeat = path.ends_with("server_config");
+                    if object.insert(key.clone(), value).is_some() && !may_repeat {
+                        let message = format!("duplicate field {}", quoted(key));
+                        errors.push(FieldError::new(inner, message));
+                    }
+                }
+                Value::Object(object)
+            }
+        }
+    }
+
+    /// Returns the offsets of the key and of the value at `path`, or of its nearest ancestor.
+    pub fn offsets(&self, mut path: &str) -> (usize, usize) {
+        let (mut key, mut node) = (self.offset, self);
+        loop {
+            let child = match &node.content {
+                SyntaxContent::Scalar(_) => None,
+                SyntaxContent::List(items) => split_index(path).and_then(|(index, rest)| {
+                    items.get(index).map(|item| (item.offset, item, rest))
+                }),
+                SyntaxContent::Object(fields) => (fields.iter())
+                    .filter_map(|it| Some((it.offset, &it.value, strip_key(path, &it.key)?)))
+                    .max_by_key(|(_, _, rest)| path.len() - rest.len()),
+            };
+            match child {
+                Some(child) => (key, node, path) = child,
+                None => return (key, node.offset),
+            }
+        }
+    }
+}
+
+/// Returns the line and column of a byte offset, counted from one.
+pub(super) fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
+    let before = &text[..text.floor_char_boundary(offset)];
+    // A line ends with LF, CR LF or CR.
+    let ends = before.matches(['\n', '\r']).count() - before.matches("\r\n").count();
+    let line = before.rsplit(['\n', '\r']).next().unwrap_or_default();
+    (ends + 1, line.chars().count() + 1)
+}
+
+/// Returns the line and column, counted from one, of the value at `path`, such as
+/// `timeline[2].do.crash`, in a JSON or YAML text. If the value is absent, this returns the
+/// position of its nearest ancestor. It returns `None` if the text is not well-formed.
+pub fn position_of(text: &str, path: &str) -> Option<(usize, usize)> {
+    let (_, offset) = parse(text, "").ok()?.offsets(path);
+    Some(line_and_column(text, offset))
+}
+
+/// Returns whether `text` is meant as a scenario, valid or not: it is TOML, or a JSON or YAML
+/// object with `nodes` or `clients`.
+pub fn resembles_scenario(text: &str) -> bool {
+    let Ok(SyntaxContent::Object(fields)) = parse(text, "").map(|root| root.content) else {
+        return is_toml(text);
+    };
+    let has = |key: &str| fields.iter().any(|field| field.key == key);
+    !has("schema") && (has("nodes") || has("clients"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_path_resolves_to_its_nearest_ancestor() {
+        let json = "{\n  \"a\": [1, {\"b\\\"]\": \"}\", \"c\": 5}],\n  \"d\": {}\n}";
+        for (path, position) in [
+            ("", (1, 1)),
+            ("a", (2, 8)),
+            ("a[0]", (2, 9)),
+            ("a[1].c", (2, 31)),
+            ("a[2]", (2, 8)),
+            ("d", (3, 8)),
+            ("d.e.f", (3, 8)),
+            ("x", (1, 1)),
+        ] {
+            assert_eq!(position_of(json, path), Some(position), "{path}");
+        }
+    }
+
+    #[test]
+    fn positions_count_comments_and_characters() {
+        let json = "// \"a\": {\r\n{/* é */ \"a.b\": [1, 2,],}";
+        assert_eq!(position_of(json, "a.b[1]"), Some((2, 21)));
+        let yaml = "# é\na:\n  - é: 1\n  - {é: 1, b: 2}\n";
+        assert_eq!(position_of(yaml, "a[0]"), Some((3, 5)));
+        assert_eq!(position_of(yaml, "a[1].b"), Some((4, 15)));
+    }
+}

@@ -1,0 +1,155 @@
+//! The ways in which people and container images write a server's version.
+
+use super::base::BaseVersion;
+use super::behaviour::BEHAVIOURS;
+
+/// The newest modelled version of Valkey that has been released.
+const LATEST: BaseVersion = BaseVersion::V9_1;
+
+/// The last version that Redis and Valkey have in common.
+const FORK: (u32, u32) = (7, 2);
+
+/// The first words of the suffixes with which image tags name an operating system.
+const IMAGE_VARIANTS: [&str; 8] = [
+    "alpine", "bookworm", "bullseye", "buster", "debian", "trixie", "ubi", "ubuntu",
+];
+
+/// Returns the plain name of a version, or `None` if `text` is not a version. The model need not
+/// have that version.
+///
+/// | Text | Name |
+/// |---|---|
+/// | `v8.0.2`, `valkey-8.0.2`, `valkey/valkey:8.0.2-alpine` | `8.0.2` |
+/// | `8` | `8.1`, the newest modelled release of 8 |
+/// | `latest` | the newest modelled release |
+/// | `redis 7.0.15` | `7.0.15` |
+/// | `redis:7.4-alpine` | `redis-7.4` |
+pub fn canonical_version(text: &str) -> Option<String> {
+    let known: Vec<&str> = (BEHAVIOURS.iter())
+        .flat_map(|behaviour| behaviour.aliases.iter().copied().chain([behaviour.name]))
+        .collect();
+    canonical_among(text, &known)
+}
+
+fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
+    let text = text.trim().to_ascii_lowercase();
+    let image = text.split("@sha256:").next()?.rsplit('/').next()?;
+    let is_redis = image.starts_with("redis");
+    let tag = match image.strip_prefix("redis").or(image.strip_prefix("valkey")) {
+        Some(tag) => tag.trim_start_matches([' ', ':', '-', '_']),
+        None => image,
+    };
+    let is_variant = |word: &&str| IMAGE_VARIANTS.iter().any(|it| word.starts_with(it));
+    let words: Vec<&str> = tag.split('-').take_while(|it| !is_variant(it)).collect();
+    let (number, candidate) = match words[..] {
+        [] if tag != image => ("latest", None),
+        [number] => (number.strip_prefix('v').unwrap_or(number), None),
+        [number, rc] if rc.starts_with("rc") => (number.trim_start_matches('v'), Some(rc)),
+        _ => return None,
+    };
+    let parts = if number == "latest" {
+        Vec::new()
+    } else {
+        numbers(number)?
+    };
+    let (version, number) = match parts[..] {
+        [] | [_] => {
+            let (major, minor) = newest(known, is_redis, parts.first().copied())?;
+            ((major, minor), format!("{major}.{minor}"))
+        }
+        [major, minor] | [major, minor, _] => ((major, minor), number.to_owned()),
+        _ => return None,
+    };
+    let number = candidate.map_or(number.clone(), |rc| format!("{number}-{rc}"));
+    if !is_redis || version <= FORK {
+        return Some(number);
+    }
+    let exact = format!("redis-{number}");
+    Some(if known.contains(&&*exact) {
+        exact
+    } else {
+        format!("redis-{}.{}", version.0, version.1)
+    })
+}
+
+fn numbers(version: &str) -> Option<Vec<u32>> {
+    let number = |part: &str| part.parse().ok().filter(|_| !part.starts_with('+'));
+    version.split('.').map(number).collect()
+}
+
+fn major_and_minor(name: &str) -> Option<(u32, u32)> {
+    let [major, minor] = *numbers(name)?.first_chunk()?;
+    Some((major, minor))
+}
+
+/// Returns the newest released version of a product among the `known` names.
+fn newest(known: &[&str], is_redis: bool, major: Option<u32>) -> Option<(u32, u32)> {
+    let last = if is_redis {
+        FORK
+    } else {
+        major_and_minor(LATEST.name())?
+    };
+    let versions = known
+        .iter()
+        .filter_map(|name| match name.strip_prefix("redis-") {
+            Some(number) => major_and_minor(number).filter(|_| is_redis),
+            None => major_and_minor(name).filter(|version| *version <= last),
+        });
+    versions
+        .filter(|version| major.is_none_or(|major| version.0 == major))
+        .max()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spellings_of_a_version_have_one_name() {
+        let known = [
+            "6.2",
+            "7.2.7",
+            "8.1",
+            "9.1",
+            "9.2",
+            "redis-7.4",
+            "redis-8.6",
+            "redis-8.10",
+        ];
+        for (text, name) in [
+            ("v8.0.2", "8.0.2"),
+            ("8.0.3", "8.0.3"),
+            ("8", "8.1"),
+            ("9", "9.1"),
+            ("latest", "9.1"),
+            ("valkey:alpine", "9.1"),
+            ("Valkey 9.0.1", "9.0.1"),
+            ("valkey-8.0.0-rc1", "8.0.0-rc1"),
+            ("8.1-alpine3.21", "8.1"),
+            ("docker.io/bitnami/valkey:8.1.3-debian-12-r0", "8.1.3"),
+            ("redis 6", "6.2"),
+            ("redis-7.0.15", "7.0.15"),
+            ("redis 7", "redis-7.4"),
+            ("redis:8.6.1-alpine", "redis-8.6"),
+            ("redis:latest", "redis-8.10"),
+            ("redis 8.0.3", "redis-8.0"),
+        ] {
+            assert_eq!(
+                canonical_among(text, &known).as_deref(),
+                Some(name),
+                "{text}"
+            );
+        }
+        for text in [
+            "",
+            "redis",
+            "5",
+            "8.1-beta",
+            "8.1.2.3",
+            "8.1+merged",
+            "alpine",
+        ] {
+            assert_eq!(canonical_among(text, &known), None, "{text}");
+        }
+    }
+}

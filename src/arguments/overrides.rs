@@ -1,0 +1,40 @@
+//! `--set`, which overrides settings of a scenario.
+
+use clap::Args;
+use rebound_sim::scenario::{Plan, ScenarioOverride};
+
+use crate::exit::Failure;
+
+/// The overrides of a command that runs scenarios.
+#[derive(Args, Clone, Default)]
+pub struct OverrideArguments {
+    /// Override a server or Sentinel setting or a client parameter, such as repl-timeout=10;
+    /// NAME:KEY=VALUE is for one node or client group
+    // Clap would quote an invalid value, which may be a password, so `parse` reads them.
+    #[arg(long = "set", value_name = "KEY=VALUE")]
+    overrides: Vec<String>,
+}
+
+impl OverrideArguments {
+    /// Returns whether `--set` was given.
+    pub fn is_given(&self) -> bool {
+        !self.overrides.is_empty()
+    }
+
+    /// Returns the overrides in order.
+    ///
+    /// # Errors
+    /// If one is malformed.
+    pub fn parse(&self) -> Result<Vec<ScenarioOverride>, Failure> {
+        let parsed: Result<_, String> = self.overrides.iter().map(|text| text.parse()).collect();
+        parsed.map_err(|why| Failure::usage(format!("--set: {why}")))
+    }
+
+    /// Returns `plan` with the overrides.
+    ///
+    /// # Errors
+    /// If one is malformed or makes the scenario invalid.
+    pub fn apply(&self, plan: &Plan) -> Result<Plan, Failure> {
+        (plan.with_overrides(&self.parse()?)).map_err(|error| Failure::usage(error.to_string()))
+    }
+}

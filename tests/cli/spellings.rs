@@ -1,0 +1,184 @@
+//! YAML, standard input, `--set`, and names that are free text.
+
+use serde_json::{Value, json};
+
+use crate::program::Lab;
+use crate::validators;
+
+/// A name with the special characters of every output format.
+const NAME: &str = "=a <b>&\"c\", 'd' `e` $(f) ../g |h %%{i}%% ü";
+
+/// A short hand-over in which clients bounce.
+const YAML: &str = "\
+name: NAME
+behavior: valkey-8.0.0-rc1
+config: {repl-timeout: 60, requirepass: hunter2, masterauth: hunter2}
+nodes:
+  - name: '[2001:db8::1]:7000'
+  - {name: '10.0.0.1:7001', replica_of: '[2001:db8::1]:7000'}
+clients: [{name: app, count: 2, arrive: 0, policy: Warm}]
+timeline:
+  - at: 50 ms
+    do: {command: {node: '[2001:db8::1]:7000', run: [FAILOVER TO 10.0.0.1 7001]}}
+  - when: {node: '[2001:db8::1]:7000', failover_state: failover-in-progress}
+    do: {clog: {from: '[2001:db8::1]:7000', to: '10.0.0.1:7001', lasts: 30ms}}
+phases: {faults_until: 150ms, load_until: 200ms}
+expect:
+  - verdict: clean
+";
+
+fn lab() -> Lab {
+    let lab = Lab::empty();
+    lab.write(
+        "own/s.yaml",
+        &YAML.replace("NAME", &json!(NAME).to_string()),
+    );
+    lab
+}
+
+fn trace_hash(lab: &Lab, command: &str) -> Value {
+    let ended = lab.shell(&format!("{command} --format json"));
+    let report: Result<Value, _> = serde_json::from_str(&ended.stdout);
+    report.unwrap_or_else(|_| panic!("{}", ended.stderr))["trace_hash"].take()
+}
+
+#[test]
+fn standard_input_is_a_scenario() {
+    let lab = lab();
+    assert_eq!(
+        trace_hash(&lab, "rebound run - < own/s.yaml"),
+        trace_hash(&lab, "rebound run own/s")
+    );
+    lab.shell("cat own/s.yaml | rebound report - --out page.html");
+    assert!(lab.read("page.html").contains("rebound replay - --seed 1"));
+}
+
+#[test]
+fn shards_and_their_commands_keep_the_overrides() {
+    let lab = lab();
+    let set = "--set 'dial_timeout=2 s' --set 10.0.0.1:7001:hz=50 --set masterauth=hunter2";
+    for shard in [1, 2] {
+        let options = format!("--seeds 2 --shard {shard}/2 --resume {shard}.json");
+        lab.shell(&format!("rebound sweep own/s.yaml {set} {options}"));
+    }
+    let merged = lab.shell("rebound merge 1.json 2.json --html page.html");
+    assert_eq!(merged.stderr, "");
+    let mut lines = merged.stdout.lines().map(str::trim);
+    let printed = lines.find(|line| line.starts_with("rebound run")).unwrap();
+    let seed = &printed[printed.find("--seed").unwrap()..];
+    let hash = |set: &str| trace_hash(&lab, &format!("rebound run own/s.yaml {set} {seed}"));
+    assert_eq!(trace_hash(&lab, printed), hash(set));
+    assert_ne!(hash(""), hash(set));
+    assert!(lab.read("page.html").contains("--set 10.0.0.1:7001:hz=50"));
+    for text in [merged.stdout, lab.read("1.json"), lab.read("page.html")] {
+        assert!(!text.contains("hunter2"));
+    }
+    let other = lab.shell("rebound sweep own/s.yaml --seeds 2 --shard 1/2 --resume 1.json");
+    assert!(
+        other.code == 2 && other.stderr.contains("--set"),
+        "{}",
+        other.stderr
+    );
+}
+
+#[test]
+fn a_setting_that_the_model_lacks_needs_real_servers() {
+    let lab = lab();
+    for command in [
+        "run own/s",
+        "sweep own/s --seeds 1",
+        "compare own/s --seeds 1",
+        "bisect own/s",
+        "explore own/s",
+        "mutate own/s",
+        "report own/s",
+        "report own",
+        "check --scenarios own",
+    ] {
+        let ended = lab.shell(&format!("rebound {command} --set repl-timout=5"));
+        let expected = "(nearest: \"repl-timeout\"); with --server";
+        assert!(
+            ended.stderr.contains(expected),
+            "{command}: {}",
+            ended.stderr
+        );
+        assert_eq!(ended.code, 2);
+    }
+}
+
+#[test]
+fn every_mistake_has_its_line_in_ci() {
+    let lab = Lab::empty();
+    lab.write(
+        "own/s.yml",
+        "# a\nname: s\nnodes: [name: a]\nbehavior: x\nconfig: {hz: 0}\n",
+    );
+    for command in ["check --scenarios own", "sweep own/s.yml --seeds 1"] {
+        let ended = lab.shell(&format!("rebound {command} --sarif out.sarif"));
+        assert_eq!(ended.stderr.lines().count(), 2, "{}", ended.stderr);
+        let results = validators::sarif(&lab.read("out.sarif"));
+        let line =
+            |it: &Value| it["locations"][0]["physicalLocation"]["region"]["startLine"].clone();
+        assert_eq!(results.iter().map(line).collect::<Vec<_>>(), [4, 5]);
+    }
+}
+
+#[test]
+fn names_stay_text_in_ci_formats() {
+    let lab = lab();
+    let ended = lab.shell(
+        "rebound check --scenarios own --seeds-per-scenario 1 --annotations --junit out.xml \
+         --sarif out.sarif --summary out.md --html out.html",
+    );
+    assert_eq!(ended.code, 1, "{}", ended.stderr);
+    let annotation = ended
+        .stdout
+        .lines()
+        .find(|line| line.starts_with("::error"));
+    assert!(annotation.unwrap().contains("line=15,"), "{}", ended.stdout);
+    validators::junit(&lab.read("out.xml"));
+    assert_eq!(validators::sarif(&lab.read("out.sarif")).len(), 1);
+    for file in ["out.xml", "out.md", "out.html"] {
+        assert!(!lab.read(file).contains("a <b>"), "{file}");
+    }
+}
+
+#[test]
+fn names_stay_text_in_diagrams_tables_and_file_names() {
+    let lab = lab();
+    let output = |command: &str| lab.shell(&format!("rebound {command}")).stdout;
+    let svg = output("replay own/s --limit 20 --format svg");
+    let svg = roxmltree::Document::parse(&svg).unwrap();
+    let mut texts = svg.descendants().filter_map(|node| node.text());
+    assert!(texts.any(|text| text.contains(NAME)));
+    let mermaid = output("replay own/s --limit 20 --format mermaid");
+    assert!(
+        mermaid.contains("#lt;b#gt;") && !mermaid.contains("%%"),
+        "{mermaid}"
+    );
+    let compare = "compare own/s --seeds 1 --behaviors v8.0.1,latest --table";
+    let cell = format!("\n\"'{}\",9.1,", NAME.replace('"', "\"\""));
+    assert!(output(&format!("{compare} csv")).contains(&cell));
+    assert!(output(&format!("{compare} markdown")).contains("=a &lt;b&gt;&amp;"));
+    output("report own/s");
+    let page = lab.shell("cat a--b*.html").stdout;
+    assert!(page.contains("=a &lt;b&gt;") && !page.contains("a <b>"));
+    assert!(!page.contains("hunter2"));
+}
+
+#[test]
+fn the_schema_accepts_alternative_spellings() {
+    let schema = Lab::empty().run(&["schema", "scenario"]).stdout;
+    let schema = jsonschema::validator_for(&serde_json::from_str(&schema).unwrap()).unwrap();
+    let scenario = |timeout: Value| {
+        json!({
+            "name": "a b",
+            "behavior": 8.1,
+            "nodes": [{"name": "a", "behaviour": "redis:7.2-alpine"}],
+            "config": {"repl-timeout": 60, "repl-backlog-size": "64mb", "slave-read-only": "no", "masterauth": "x"},
+            "sentinel": {"down-after-milliseconds": 5000, "failover_timeout": timeout, "version": "v9"},
+        })
+    };
+    schema.validate(&scenario(json!("1m30s"))).unwrap();
+    assert!(!schema.is_valid(&scenario(json!(90))));
+}
