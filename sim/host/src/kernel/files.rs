@@ -228,7 +228,7 @@ impl OpenFileTable {
 
     /// Returns the keepalive of a socket, if it is open and has any.
     pub(crate) fn keepalive(&self, id: FileId) -> Option<TcpKeepalive> {
-        self.open.get(&id)?.keepalive.effective()
+        self.open(id)?.keepalive.effective()
     }
 
     pub(super) fn stream(&self, id: FileId) -> Option<&ByteStream> {
