@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use clojure_reader::error::{Code, Error};
-
 /// An error from parsing a history. It displays as the position and the problem.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
@@ -37,33 +35,6 @@ impl ParseError {
             what: what.into(),
         }
     }
-
-    /// Converts an error in an EDN value that begins at `line` and `column`.
-    pub(crate) fn from_edn(error: &Error, line: usize, column: usize) -> ParseError {
-        let (down, right) = (error.line.unwrap_or(1), error.column.unwrap_or(1));
-        ParseError {
-            line: Some(line + down - 1),
-            column: Some(if down == 1 { column + right - 1 } else { right }),
-            what: describe(&error.code),
-        }
-    }
-}
-
-fn describe(code: &Code) -> String {
-    let what = match code {
-        Code::HashMapDuplicateKey => "duplicate map key",
-        Code::SetDuplicateKey => "duplicate set element",
-        Code::InvalidChar => "invalid character",
-        Code::InvalidEscape => "invalid escape",
-        Code::InvalidKeyword => "invalid keyword",
-        Code::InvalidNumber | Code::InvalidRadix(_) => "invalid number",
-        Code::InvalidTag => "invalid tag",
-        Code::UnexpectedEOF => "unexpected end of input",
-        Code::UnmatchedDelimiter(found) => return format!("unmatched `{found}`"),
-        Code::NoFloatFeature => "floating-point numbers are not supported",
-        _ => "invalid EDN",
-    };
-    what.to_owned()
 }
 
 impl fmt::Display for ParseError {

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use clojure_reader::edn::{self, Edn};
+use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
 use crate::call::{KeyEffect, KeyEffects, KeyedOperation};
+use crate::edn::EdnReader;
 use crate::error::ParseError;
 use crate::object::{ObjectKind, is_keyed, pair};
 use crate::parse::records;
-use crate::record::{
-    HistoryRecord, HistoryRecordType, abbreviate, checked_value, truncate, untagged,
-};
+use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate, untagged};
 use crate::values::{ValueId, ValueTable};
 
 /// Options for [`History::read`].
@@ -85,7 +84,7 @@ impl History {
                 return Err(ParseError::in_options(what));
             }
             Some(initial) => {
-                let initial = checked_value(1, 1, edn::read_string(initial)).map_err(|error| {
+                let initial = EdnReader::new(initial, 0, 1).read().map_err(|error| {
                     let why = format!("the initial value is not valid EDN: {}", error.what);
                     ParseError::in_options(why)
                 })?;
@@ -292,13 +291,13 @@ impl HistoryBuilder {
     ) -> Result<KeyEffects, ParseError> {
         let expected = "steps such as [:r key value] and [:w key value]";
         let wrong = |found: &Edn<'_>| ParseError::expected(line, expected, &abbreviate(found));
-        let (Edn::Vector(list) | Edn::List(list)) = &steps else {
+        let Edn::Vector(list) = &steps else {
             return Err(wrong(&steps));
         };
         let mut action = KeyEffects::new();
         for step in list {
             let step = untagged(step.clone());
-            let (Edn::Vector(parts) | Edn::List(parts)) = &step else {
+            let Edn::Vector(parts) = &step else {
                 return Err(wrong(&step));
             };
             let [Edn::Key(function), key, value] = &parts[..] else {

@@ -1,5 +1,7 @@
 //! The linearizability check of a [`History`], and the explanation of violations.
 
+use std::collections::BTreeSet;
+
 use clojure_reader::edn::Edn;
 
 use crate::call::{KeyEffect, KeyedOperation, LinearizationFailure};
@@ -21,6 +23,9 @@ const MAX_STEPS_TO_EXPLAIN: u32 = 10_000;
 /// The limit on states that a violation lists.
 const MAX_LISTED_STATES: usize = 8;
 
+/// The limit on an object's keys that a violation lists in full.
+const MAX_LISTED_KEYS: usize = 16;
+
 /// The result of a linearizability check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinearizabilityResult {
@@ -36,7 +41,8 @@ pub enum LinearizabilityResult {
 /// The first operation on an object that cannot be linearized.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinearizabilityViolation {
-    /// The object's keys; empty if the history has no keys.
+    /// The object's keys, or the operation's if the object has more than 16. Empty if the history
+    /// has no keys.
     pub keys: Vec<String>,
     /// The operation.
     pub operation: OperationSummary,
@@ -108,11 +114,14 @@ impl History {
             let spans = calls.iter().map(|call| (call.invoked, call.returned));
             let mut search = LinearizationSearch::new(store, max_steps);
             let decided = search.run(&boundaries(spans)).map(|last| {
-                let held = search.holds().into_iter();
-                let possible = held.map(|holds| search.object.held(holds));
-                last.map(|last| LinearizationFailure {
-                    last,
-                    possible: possible.collect(),
+                last.map(|last| {
+                    let reported = reported_keys(keys, &calls[last]);
+                    let held = search.holds().into_iter();
+                    let possible = held.map(|holds| search.object.held(holds, &reported));
+                    LinearizationFailure {
+                        last,
+                        possible: possible.collect(),
+                    }
                 })
             });
             drop(search);
@@ -137,7 +146,8 @@ impl History {
         found: LinearizationFailure,
     ) -> LinearizabilityViolation {
         let last = &calls[found.last];
-        let names = part.keys.iter().map(|key| &self.keys[*key as usize]);
+        let reported = reported_keys(part.keys.len(), last).into_iter();
+        let names = reported.map(|key| &self.keys[part.keys[key as usize] as usize]);
         let names: Vec<String> = match &self.keys[..] {
             [Edn::Nil] => Vec::new(),
             _ => names.map(abbreviate).collect(),
@@ -215,5 +225,45 @@ impl History {
                  operation{on}, with {open} open at once"
             ),
         }
+    }
+}
+
+/// Returns the keys to report if `call` cannot be linearized on an object with this many keys.
+fn reported_keys(keys: usize, call: &KeyedOperation) -> Vec<u32> {
+    if keys <= MAX_LISTED_KEYS {
+        return (0..keys as u32).collect();
+    }
+    let own: BTreeSet<u32> = call.action.iter().map(|(key, _)| *key).collect();
+    own.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ParseOptions;
+
+    fn transaction(steps: &str) -> String {
+        format!("0 :invoke :txn [{steps}]\n0 :ok :txn [{steps}]\n")
+    }
+
+    /// A copy of all keys for each of these transactions would exceed the memory limit.
+    #[test]
+    fn a_chain_of_transactions_over_many_keys_is_decided() {
+        let link = |key: u32| {
+            let [next, a, b] = [key + 1, key + 10_000, key + 20_000];
+            transaction(&format!("[:r {key} 1] [:w {next} 1] [:w {a} 1] [:w {b} 1]"))
+        };
+        let chain: String = (0..4_000).map(link).collect();
+        let stale = transaction("[:r 7 1] [:r 10007 nil]");
+        let text = [transaction("[:w 0 1]"), chain, stale].concat();
+        let result = History::read(&text, &ParseOptions::default())
+            .unwrap()
+            .judge();
+        let LinearizabilityResult::NotLinearizable(violations) = result else {
+            panic!("{result:?}");
+        };
+        assert_eq!(violations[0].before, 4_001);
+        assert_eq!(violations[0].keys, ["7", "10007"]);
+        assert_eq!(violations[0].possible, ["7 1, 10007 1"]);
     }
 }

@@ -46,10 +46,13 @@
 
 mod call;
 mod compat;
+mod contents;
 mod distinct_writes;
+mod edn;
 mod error;
 mod export;
 mod history;
+mod interner;
 mod judge;
 mod object;
 mod observations;

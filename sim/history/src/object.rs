@@ -98,7 +98,7 @@ pub(crate) fn pair(
     value: &Edn<'static>,
     expected: &str,
 ) -> Result<[Edn<'static>; 2], ParseError> {
-    if let Edn::Vector(pair) | Edn::List(pair) = value
+    if let Edn::Vector(pair) = value
         && let [one, other] = &pair[..]
     {
         return Ok([one.clone(), other.clone()]);

@@ -1,171 +1,235 @@
-//! Parsers for Jepsen's two history formats: EDN and log lines.
+//! Parsers for Jepsen's two history formats: EDN, and the lines of logs and of `history.txt`.
 
-use clojure_reader::edn;
+use std::borrow::Cow;
 
+use clojure_reader::edn::Edn;
+
+use crate::edn::EdnReader;
 use crate::error::ParseError;
-use crate::record::{HistoryRecord, HistoryRecordType, checked_value, truncate};
+use crate::record::{HistoryRecord, HistoryRecordType, truncate};
+
+/// The limit on the estimated memory of a history's records.
+const MAX_BYTES: usize = 1 << 30;
 
 /// Parses the records of a text, in order.
 ///
 /// # Errors
-/// If the text is in neither format, or a record is malformed.
+/// If the text is in neither format, a record is malformed, or the history is too large.
 pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
-    let mut cursor = TextCursor {
-        text,
-        at: 0,
-        line: 1,
-        line_start: 0,
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    // Without a line feed, carriage returns end the lines.
+    let text = if text.contains('\r') && !text.contains('\n') {
+        Cow::Owned(text.replace('\r', "\n"))
+    } else {
+        Cow::Borrowed(text)
     };
-    cursor.skip_blanks();
-    match cursor.rest().chars().next() {
-        None => Ok(Vec::new()),
-        Some('[' | '(' | '{' | '#') => parse_edn(cursor),
-        Some(_) => parse_log(text),
+    let mut records = RecordList::default();
+    if is_edn(&text) {
+        parse_edn(&text, &mut records)?;
+    } else {
+        parse_log(&text, &mut records)?;
+    }
+    Ok(records.records)
+}
+
+/// The records so far, within the memory limit.
+#[derive(Default)]
+struct RecordList {
+    records: Vec<HistoryRecord>,
+    bytes: usize,
+}
+
+impl RecordList {
+    fn push(&mut self, record: HistoryRecord) -> Result<(), ParseError> {
+        self.bytes += record.bytes();
+        if self.bytes > MAX_BYTES {
+            let what = format!(
+                "the history takes more than {} GiB of memory: split it by key",
+                MAX_BYTES >> 30
+            );
+            return Err(ParseError::new(record.line, what));
+        }
+        self.records.push(record);
+        Ok(())
     }
 }
 
-/// A position in a text.
-struct TextCursor<'a> {
-    text: &'a str,
-    at: usize,
-    line: usize,
-    /// The byte offset of the current line.
-    line_start: usize,
-}
-
-impl<'a> TextCursor<'a> {
-    fn rest(&self) -> &'a str {
-        &self.text[self.at..]
-    }
-
-    fn column(&self) -> usize {
-        self.text[self.line_start..self.at].chars().count() + 1
-    }
-
-    fn advance(&mut self, bytes: usize) {
-        let passed = &self.text[self.at..self.at + bytes];
-        if let Some(last) = passed.rfind('\n') {
-            self.line += passed.matches('\n').count();
-            self.line_start = self.at + last + 1;
-        }
-        self.at += bytes;
-    }
-
-    /// Skips white space, commas and comments.
-    fn skip_blanks(&mut self) {
-        loop {
-            let rest = self.rest();
-            let blank = |c: char| c.is_whitespace() || c == ',' || c == '\u{feff}';
-            let bytes = match rest.strip_prefix(';') {
-                Some(_) => rest.find('\n').unwrap_or(rest.len()),
-                None => rest.len() - rest.trim_start_matches(blank).len(),
-            };
-            if bytes == 0 {
-                return;
-            }
-            self.advance(bytes);
-        }
+/// Tells EDN from a log, which may begin with `[main]` or with a `# heading`.
+fn is_edn(text: &str) -> bool {
+    let mut lines = text.lines().map(str::trim_start);
+    let first = lines.find(|line| !line.is_empty() && !line.starts_with(';'));
+    match first.map(str::as_bytes) {
+        Some([b'[', second, ..]) => !second.is_ascii_alphanumeric(),
+        Some([b'#', second, ..]) => !matches!(second, b' ' | b'#'),
+        Some([b'[' | b'(' | b'{' | b',', ..]) | None => true,
+        Some(_) => false,
     }
 }
 
 /// Parses maps, either bare or inside one vector or list. They are parsed one at a time, so that
-/// each record has a line number.
-fn parse_edn(mut cursor: TextCursor<'_>) -> Result<Vec<HistoryRecord>, ParseError> {
-    let (opened, closes) = (cursor.line, closing(cursor.rest()));
-    if closes.is_some() {
-        cursor.advance(1);
-    }
-    let mut records = Vec::new();
-    loop {
-        cursor.skip_blanks();
-        let rest = cursor.rest();
-        if rest.is_empty() {
-            return match closes {
-                None => Ok(records),
-                Some(end) => Err(ParseError::new(
-                    cursor.line,
-                    format!("unexpected end of input: expected `{end}` to close line {opened}"),
-                )),
-            };
-        }
-        if closes.is_some_and(|end| rest.starts_with(end)) {
-            cursor.advance(1);
-            cursor.skip_blanks();
-            return match cursor.rest().chars().next() {
-                None => Ok(records),
-                Some(found) => Err(ParseError::new(
-                    cursor.line,
-                    format!("unexpected `{found}` after the end of the history"),
-                )),
-            };
-        }
-        let mut left = rest;
-        let map = edn::read(rest).map(|(map, after)| {
-            left = after;
-            map
-        });
-        let map = checked_value(cursor.line, cursor.column(), map)?;
-        records.extend(HistoryRecord::of(cursor.line, map)?);
-        cursor.advance(rest.len() - left.len());
-    }
-}
-
-/// Returns the closing delimiter if the text begins with a vector or a list.
-fn closing(text: &str) -> Option<char> {
-    match text.chars().next() {
+/// each record has a line number, and the fields that do not matter are never held together.
+fn parse_edn(text: &str, records: &mut RecordList) -> Result<(), ParseError> {
+    let mut reader = EdnReader::new(text, 0, 1);
+    let closes = match reader.peek()? {
         Some('[') => Some(']'),
         Some('(') => Some(')'),
-        _ => None,
+        Some(_) | None => None,
+    };
+    let opened = reader.line();
+    reader.advance(closes.map_or(0, char::len_utf8));
+    loop {
+        let (next, line) = (reader.peek()?, reader.line());
+        if next == closes {
+            break;
+        }
+        if let (None, Some(end)) = (next, closes) {
+            let what = format!("unexpected end of input: expected `{end}` to close line {opened}");
+            return Err(ParseError::new(line, what));
+        }
+        if let Some(record) = HistoryRecord::of(line, reader.read()?)? {
+            records.push(record)?;
+        }
+    }
+    reader.advance(closes.map_or(0, char::len_utf8));
+    match reader.peek()? {
+        None => Ok(()),
+        Some(found) => Err(ParseError::new(
+            reader.line(),
+            format!("unexpected `{found}` after the end of the history"),
+        )),
     }
 }
 
-/// Parses lines such as `INFO  jepsen.util - 3  :ok  :read  1`, and skips all others.
-fn parse_log(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
-    let mut records = Vec::new();
-    for (number, line) in text.lines().enumerate() {
-        records.extend(parse_log_line(number + 1, line)?);
+/// Parses the lines that are records, and skips all others.
+fn parse_log(text: &str, records: &mut RecordList) -> Result<(), ParseError> {
+    for (number, line) in (1..).zip(text.lines()) {
+        if let Some(record) = parse_log_line(number, line)? {
+            records.push(record)?;
+        }
     }
-    if records.is_empty() {
+    if records.records.is_empty() {
         let found = text.trim_start().lines().next().unwrap_or_default();
-        let expected = "a history (EDN that begins with `[` or `{`, or log lines such as \
-                        `INFO jepsen.util - 3 :ok :read 1`)";
+        let expected = "a history (EDN that begins with `[` or `{`, or lines such as \
+                        `3 :ok :read 1` from jepsen.log or history.txt)";
         return Err(ParseError::expected(
             1,
             expected,
             &format!("`{}`", truncate(found)),
         ));
     }
-    Ok(records)
+    Ok(())
 }
 
-/// Parses one log line. Returns `None` if it is not a record.
+/// Parses one log line. Returns `None` if it is not a record. An error message may follow the value.
 fn parse_log_line(number: usize, line: &str) -> Result<Option<HistoryRecord>, ParseError> {
-    let Some((_, message)) = line.split_once(" - ") else {
+    let Some((process, kind, rest)) = find_record(line) else {
         return Ok(None);
     };
-    let mut words = message.trim_start().splitn(2, char::is_whitespace);
-    let process = words.next().and_then(|word| word.parse::<i64>().ok());
-    let rest = words.next().unwrap_or_default().trim_start();
-    let mut words = rest.splitn(2, char::is_whitespace);
-    let keyword = |word: Option<&str>| Some(word?.strip_prefix(':')?.to_owned());
-    let kind = keyword(words.next()).and_then(|name| name.parse::<HistoryRecordType>().ok());
-    let (Some(process), Some(kind)) = (process, kind) else {
-        return Ok(None);
-    };
-    let rest = words.next().unwrap_or_default().trim_start();
-    let mut words = rest.splitn(2, char::is_whitespace);
-    let function = keyword(words.next()).ok_or_else(|| {
+    let (function, value) = split_word(rest);
+    let function = function.strip_prefix(':').ok_or_else(|| {
         ParseError::expected(number, "a keyword", &format!("`{}`", truncate(rest)))
     })?;
-    let value = words.next().unwrap_or("nil");
-    let column = line.len() - value.len() + 1;
-    let value = checked_value(number, column, edn::read_string(value))?;
+    let mut reader = EdnReader::new(line, line.len() - value.len(), number);
+    let value = match reader.peek()? {
+        Some(_) => reader.read()?,
+        None => Edn::Nil,
+    };
     Ok(Some(HistoryRecord {
         line: number,
         process,
         kind,
-        function,
+        function: function.to_owned(),
         key: None,
         value,
     }))
+}
+
+/// Finds a process and a type, such as `3 :ok`, at the start of a line or of its log message.
+/// Returns them with the rest of the line.
+///
+/// Depending on Jepsen's version and log pattern, the message follows `jepsen.util -`,
+/// `jepsen.util:` or `jepsen.util`.
+fn find_record(line: &str) -> Option<(i64, HistoryRecordType, &str)> {
+    let (mut rest, mut may_begin) = (line.trim_start(), true);
+    while !rest.is_empty() {
+        let (word, after) = split_word(rest);
+        if may_begin
+            && let Ok(process) = word.parse()
+            && let (kind, rest) = split_word(after)
+            && let Some(Ok(kind)) = kind.strip_prefix(':').map(str::parse)
+        {
+            return Some((process, kind, rest));
+        }
+        may_begin = word == "-" || word.ends_with(':') || word.starts_with("jepsen.");
+        rest = after;
+    }
+    None
+}
+
+/// Splits off the first word, and the white space after it.
+fn split_word(text: &str) -> (&str, &str) {
+    let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+    (word, rest.trim_start())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parsed(text: &str) -> Vec<String> {
+        let show = |one: HistoryRecord| {
+            let (line, process, function) = (one.line, one.process, one.function);
+            format!("{line}: {process} {} {function} {}", one.kind, one.value)
+        };
+        let records = records(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+        records.into_iter().map(show).collect()
+    }
+
+    #[test]
+    fn records_are_found_behind_each_log_prefix() {
+        for prefix in [
+            "",
+            "INFO  jepsen.util - ",
+            "2025-03-04 05:06:07,890{GMT}\tINFO\t[jepsen worker 7] jepsen.print: ",
+            "INFO [2025-03-04 05:06:07,890] jepsen worker 7 - jepsen.util ",
+            "[worker 7] INFO jepsen.util - ",
+        ] {
+            for end in ["\n", "\r\n", "\r"] {
+                let lines = [
+                    "12\t:invoke\t:cas\t[1 \"a - b\"]",
+                    ":nemesis\t:info\t:start\t[3 :ok :read]",
+                    "12\t:info\t:cas\t[1 2]\tindeterminate: 4 :ok :read (timeout",
+                    "{:count 5 :ok 3}",
+                    "3   :ok :release",
+                ];
+                let text = lines.map(|line| format!("{prefix}{line}{end}")).concat();
+                let expected = [
+                    "1: 12 invoke cas [1 \"a - b\"]",
+                    "3: 12 info cas [1 2]",
+                    "5: 3 ok release nil",
+                ];
+                assert_eq!(parsed(&format!("\u{feff}{text}")), expected, "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_record_can_be_discarded_anywhere() {
+        let record = "{:process 4 :type :invoke :f :write :value 9N :took 0.5M}";
+        for (open, close) in [("", ""), ("[", "]"), ("(", ")")] {
+            let text = format!("#_0 {open}#_{record}\n{record} #_{record}{close} #_0");
+            assert_eq!(parsed(&text), ["2: 4 invoke write 9"]);
+        }
+    }
+
+    #[test]
+    fn the_memory_of_records_is_bounded() {
+        let mut list = RecordList {
+            bytes: MAX_BYTES - 1_000,
+            ..RecordList::default()
+        };
+        let text = format!("0 :invoke :write 1\n0 :ok :write [{}]", "0 ".repeat(40));
+        let error = parse_log(&text, &mut list).unwrap_err().to_string();
+        assert!(error.starts_with("line 2: the history takes more than 1 GiB"));
+    }
 }

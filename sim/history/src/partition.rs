@@ -17,23 +17,25 @@ pub(crate) struct HistoryPartition {
 pub(crate) fn partition(keys: usize, calls: &[KeyedOperation]) -> Vec<HistoryPartition> {
     // Union-find, with the lowest key of each set as its root.
     let mut parents: Vec<usize> = (0..keys).collect();
-    let root = |parents: &[usize], mut key: usize| {
+    let root = |parents: &mut [usize], mut key: usize| {
         while parents[key] != key {
+            // Path halving keeps long chains of transactions from taking quadratic time.
+            parents[key] = parents[parents[key]];
             key = parents[key];
         }
         key
     };
     for call in calls {
         for pair in call.action.windows(2) {
-            let one = root(&parents, pair[0].0 as usize);
-            let other = root(&parents, pair[1].0 as usize);
+            let one = root(&mut parents, pair[0].0 as usize);
+            let other = root(&mut parents, pair[1].0 as usize);
             parents[one.max(other)] = one.min(other);
         }
     }
     let mut parts: Vec<HistoryPartition> = Vec::new();
     let mut places = vec![usize::MAX; keys];
     for key in 0..keys {
-        let root_key = root(&parents, key);
+        let root_key = root(&mut parents, key);
         if root_key == key {
             places[key] = parts.len();
             parts.push(HistoryPartition::default());

@@ -1,7 +1,6 @@
 //! The records of a history: the invocation or the completion of an operation.
 
 use clojure_reader::edn::Edn;
-use clojure_reader::error::Error;
 
 use crate::error::ParseError;
 
@@ -44,8 +43,8 @@ impl HistoryRecord {
             let expected = "a map with :process, :type and :f";
             return Err(ParseError::expected(line, expected, &abbreviate(&map)));
         };
-        let field = |name: &str| map.get(&Edn::key(name.to_owned()));
-        let named = |name: &str| match field(name) {
+        let field = |name: &'static str| map.get(&Edn::key(name));
+        let named = |name: &'static str| match field(name) {
             Some(Edn::Key(value)) => Ok(value.to_string()),
             Some(Edn::Str(value)) => Ok(value.to_string()),
             Some(other) => {
@@ -74,40 +73,38 @@ impl HistoryRecord {
             value: value("value").unwrap_or(Edn::Nil),
         }))
     }
+
+    /// Estimates the record's memory.
+    pub(crate) fn bytes(&self) -> usize {
+        let values = self.key.iter().chain([&self.value]).map(heap_bytes);
+        size_of::<HistoryRecord>() + allocation(self.function.len()) + values.sum::<usize>()
+    }
 }
 
-/// The nesting limit for values. Histories need only a few levels, and traversals are recursive.
-const MAX_DEPTH: usize = 100;
+/// Estimates the memory that an allocator needs for `bytes`.
+fn allocation(bytes: usize) -> usize {
+    bytes + 24
+}
 
-/// Takes ownership of a value that was parsed at `line` and `column`.
-///
-/// # Errors
-/// If parsing failed, or the value is nested too deeply.
-pub(crate) fn checked_value(
-    line: usize,
-    column: usize,
-    read: Result<Edn<'_>, Error>,
-) -> Result<Edn<'static>, ParseError> {
-    let value = read.map_err(|error| ParseError::from_edn(&error, line, column))?;
-    let mut ahead = vec![(&value, 0)];
-    while let Some((value, depth)) = ahead.pop() {
-        if depth > MAX_DEPTH {
-            let what = format!("a value is nested more than {MAX_DEPTH} levels deep");
-            return Err(ParseError::new(line, what));
-        }
-        let below = depth + 1;
-        if let Edn::Vector(items) | Edn::List(items) = value {
-            ahead.extend(items.iter().map(|item| (item, below)));
-        } else if let Edn::Set(items) = value {
-            ahead.extend(items.iter().map(|item| (item, below)));
-        } else if let Edn::Map(pairs) = value {
-            let both = pairs.iter().flat_map(|(key, value)| [key, value]);
-            ahead.extend(both.map(|item| (item, below)));
-        } else if let Edn::Tagged(_, inner) = value {
-            ahead.push((inner, below));
-        }
+/// Estimates the memory that a value owns.
+fn heap_bytes(value: &Edn<'_>) -> usize {
+    const SLOT: usize = size_of::<Edn<'_>>();
+    // A B-tree's nodes have eleven slots, and may be half empty.
+    let tree = |len: usize| allocation((2 * len).max(11) * SLOT);
+    if let Edn::Vector(items) = value {
+        allocation(items.len() * SLOT) + items.iter().map(heap_bytes).sum::<usize>()
+    } else if let Edn::Set(items) = value {
+        tree(items.len()) + items.iter().map(heap_bytes).sum::<usize>()
+    } else if let Edn::Map(pairs) = value {
+        let items = pairs.keys().chain(pairs.values());
+        2 * tree(pairs.len()) + items.map(heap_bytes).sum::<usize>()
+    } else if let Edn::Tagged(tag, inner) = value {
+        allocation(tag.len()) + allocation(SLOT) + heap_bytes(inner)
+    } else if let Edn::Str(text) | Edn::Key(text) | Edn::Symbol(text) = value {
+        allocation(text.len())
+    } else {
+        0
     }
-    Ok(value.into_owned())
 }
 
 /// Strips tags, since Clojure prints a record as a tagged map.

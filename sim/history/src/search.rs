@@ -83,6 +83,9 @@ pub(crate) trait SequentialSpecification {
         false
     }
 
+    /// Frees memory that `states` do not need. It may renumber their values.
+    fn compact(&mut self, _states: &mut [SearchState<Self>]) {}
+
     /// Returns true if the memory limit has been reached.
     fn is_full(&self) -> bool {
         false
@@ -223,6 +226,7 @@ impl<O: SequentialSpecification> LinearizationSearch<O> {
         for state in &mut self.states {
             state.done &= !bit;
         }
+        self.object.compact(&mut self.states);
         self.settle_all();
         Ok(true)
     }

@@ -5,13 +5,14 @@
 //! are interchangeable, so a state only counts how many of each kind have taken effect. A state
 //! that has used fewer of them dominates one that has used more, which is dropped.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
 use crate::call::{KeyEffect, KeyEffects, KeyedOperation, text};
+use crate::contents::{StoreContentsId, StoreContentsTable};
+use crate::interner::ListInterner;
 use crate::observations::RemainingKeyObservations;
 use crate::search::{LinearizationState, OpenOperations, SearchState, SequentialSpecification};
 use crate::values::{ValueId, ValueTable};
@@ -19,51 +20,21 @@ use crate::values::{ValueId, ValueTable};
 /// The memory limit of a search, for values and states.
 const MAX_BYTES: usize = 256 << 20;
 
-/// An interned list of each key's value.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct StoreContentsId(u32);
+/// The growth of the tables, beyond doubling, after which they are compacted.
+const COMPACTION_SLACK_BYTES: usize = 4 << 10;
 
 /// An interned list of how many operations of unknown outcome have taken effect, by kind.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct UsedOperationCountsId(u32);
 
-/// An interner for lists.
-#[derive(Debug)]
-struct ListInterner<T> {
-    list: Vec<Vec<T>>,
-    ids: BTreeMap<Vec<T>, u32>,
-}
-
-impl<T: Ord + Clone> ListInterner<T> {
-    fn of(first: Vec<T>) -> ListInterner<T> {
-        ListInterner {
-            list: vec![first.clone()],
-            ids: BTreeMap::from([(first, 0)]),
-        }
-    }
-
-    fn id(&mut self, list: Vec<T>) -> u32 {
-        if let Some(id) = self.ids.get(&list) {
-            return *id;
-        }
-        let id = self.list.len() as u32;
-        self.list.push(list.clone());
-        self.ids.insert(list, id);
-        id
-    }
-
-    fn bytes(&self) -> usize {
-        let each = self.list.first().map_or(0, Vec::len).max(1) * size_of::<T>();
-        self.list.len() * 2 * (each + size_of::<Vec<T>>())
-    }
-}
-
 /// The specification of a set of keys.
 pub(crate) struct StoreSpec<'a> {
     calls: &'a [KeyedOperation],
     values: &'a mut ValueTable,
-    holds: ListInterner<ValueId>,
+    holds: StoreContentsTable,
     spent: ListInterner<(u32, u32)>,
+    /// The memory of `holds` and `spent` after the last compaction.
+    compacted_bytes: usize,
     /// Each kind of invoked operation of unknown outcome, with its count.
     indeterminate: Vec<(&'a KeyEffects, u32)>,
     /// If present, values that will not be observed are merged.
@@ -85,34 +56,35 @@ impl<'a> StoreSpec<'a> {
             observations,
             calls,
             values,
-            holds: ListInterner::of(first),
-            spent: ListInterner::of(Vec::new()),
+            holds: StoreContentsTable::new(first),
+            spent: ListInterner::new(),
+            compacted_bytes: 0,
             indeterminate: Vec::new(),
         }
     }
 
-    /// Returns the value of each key.
-    pub(crate) fn held(&self, id: StoreContentsId) -> Vec<Edn<'static>> {
-        let values = self.holds.list[id.0 as usize].iter();
-        values
-            .map(|value| self.values.get(*value).clone())
-            .collect()
+    /// Returns the values of `keys`.
+    pub(crate) fn held(&self, id: StoreContentsId, keys: &[u32]) -> Vec<Edn<'static>> {
+        let value = |key: &u32| self.values.get(self.holds.get(id, *key)).clone();
+        keys.iter().map(value).collect()
     }
 
     /// Returns the values after an action, or `None` if it is impossible.
     fn after(&mut self, holds: StoreContentsId, action: &KeyEffects) -> Option<StoreContentsId> {
-        let mut held = Cow::Borrowed(&self.holds.list[holds.0 as usize]);
+        let mut changes = BTreeMap::new();
         for (key, effect) in action {
-            let now = held[*key as usize];
+            let changed = changes.get(key).copied();
+            let now = changed.unwrap_or_else(|| self.holds.get(holds, *key));
             let next = apply_effect(self.values, self.observations.as_ref(), *key, now, *effect)?;
             if next != now {
-                held.to_mut()[*key as usize] = next;
+                changes.insert(*key, next);
             }
         }
-        Some(match held {
-            Cow::Borrowed(_) => holds,
-            Cow::Owned(held) => StoreContentsId(self.holds.id(held)),
-        })
+        Some(self.holds.with(holds, changes))
+    }
+
+    fn table_bytes(&self) -> usize {
+        self.holds.bytes() + self.spent.bytes()
     }
 
     /// Returns true if an identical open operation completes earlier. That one can be linearized
@@ -132,8 +104,8 @@ impl<'a> StoreSpec<'a> {
 
     /// Returns true if `less` uses at most as many operations of each kind as `more`.
     fn is_less(&self, less: UsedOperationCountsId, more: UsedOperationCountsId) -> bool {
-        let more = &self.spent.list[more.0 as usize];
-        let less = &self.spent.list[less.0 as usize];
+        let more = self.spent.get(more.0);
+        let less = self.spent.get(less.0);
         less.iter().all(|(kind, count)| {
             let found = more.binary_search_by_key(kind, |(kind, _)| *kind);
             found.is_ok_and(|at| more[at].1 >= *count)
@@ -194,7 +166,7 @@ impl SequentialSpecification for StoreSpec<'_> {
     type Spent = UsedOperationCountsId;
 
     fn initial(&self) -> StoreContentsId {
-        StoreContentsId(0)
+        StoreContentsId::default()
     }
 
     fn on_invoke(&mut self, index: usize) -> bool {
@@ -218,11 +190,12 @@ impl SequentialSpecification for StoreSpec<'_> {
 
     /// Applies the read-only operations that match the current values.
     fn settle(&self, open: &OpenOperations, mut state: SearchState<Self>) -> SearchState<Self> {
-        let held = &self.holds.list[state.holds.0 as usize];
+        let holds = state.holds;
+        let held = |key: &u32| self.holds.get(holds, *key);
         for (bit, index) in open.pending(state.done) {
             let sees = |(key, effect): &(u32, KeyEffect)| match effect {
-                KeyEffect::Read(value) => held[*key as usize] == *value,
-                KeyEffect::Swap(from, to) => from == to && held[*key as usize] == *from,
+                KeyEffect::Read(value) => held(key) == *value,
+                KeyEffect::Swap(from, to) => from == to && held(key) == *from,
                 KeyEffect::Write(_) | KeyEffect::Append(_) | KeyEffect::Increment(_) => false,
             };
             if self.calls[index].action.iter().all(sees) {
@@ -257,7 +230,7 @@ impl SequentialSpecification for StoreSpec<'_> {
     ) {
         for kind in 0..self.indeterminate.len() {
             let (action, begun) = self.indeterminate[kind];
-            let mut spent = self.spent.list[state.spent.0 as usize].clone();
+            let mut spent = self.spent.get(state.spent.0).to_vec();
             let place = spent.binary_search_by_key(&(kind as u32), |(kind, _)| *kind);
             match place {
                 Ok(at) if spent[at].1 == begun => continue,
@@ -274,7 +247,7 @@ impl SequentialSpecification for StoreSpec<'_> {
             };
             to.push(LinearizationState {
                 holds,
-                spent: UsedOperationCountsId(self.spent.id(spent)),
+                spent: UsedOperationCountsId(self.spent.id(&spent)),
                 ..state
             });
         }
@@ -289,7 +262,21 @@ impl SequentialSpecification for StoreSpec<'_> {
             .any(|other| other.spent != state.spent && self.is_less(other.spent, state.spent))
     }
 
+    fn compact(&mut self, states: &mut [SearchState<Self>]) {
+        // Waiting for the tables to double keeps the total cost linear.
+        if self.table_bytes() < 2 * self.compacted_bytes + COMPACTION_SLACK_BYTES {
+            return;
+        }
+        let spent = std::mem::replace(&mut self.spent, ListInterner::new());
+        for state in &mut *states {
+            state.spent = UsedOperationCountsId(self.spent.id(spent.get(state.spent.0)));
+        }
+        let mut live: Vec<_> = states.iter_mut().map(|state| &mut state.holds).collect();
+        self.holds.retain(&mut live);
+        self.compacted_bytes = self.table_bytes();
+    }
+
     fn is_full(&self) -> bool {
-        self.values.bytes() + self.holds.bytes() + self.spent.bytes() > MAX_BYTES
+        self.values.bytes() + self.table_bytes() > MAX_BYTES
     }
 }
