@@ -9,7 +9,7 @@ use rebound_sim::valkey::{
 };
 
 use crate::commands::{ClientDataStore, ClientInfo, ConnectionMode, ServedCommand, ServerKind};
-use crate::resp::Arg;
+use crate::resp::{Arg, RespFrame};
 use crate::step::SessionEndReason;
 
 /// One input to the bridge: a step or a network event. Its number is the same in every pass over
@@ -62,6 +62,8 @@ pub(crate) struct WireConnection {
     pub closed: Option<(BridgeInputEvent, ConnectionCloseCause)>,
     /// Requests without a reply, in order.
     pub unanswered: VecDeque<ExternalRequestId>,
+    /// Messages that the client gets after the next reply.
+    pub postponed: Vec<RespFrame>,
 }
 
 /// The cause of a connection's close.

@@ -42,6 +42,13 @@ const ADMINISTRATIVE: [&str; 11] = [
     "script", "slowlog",
 ];
 
+/// Returns true if a request looks like HTTP. The server then closes the connection without a reply
+/// (8.0.1, server.c:3829, `processCommand`).
+fn is_http(args: &[Arg]) -> bool {
+    args.first()
+        .is_some_and(|name| name.is("post") || name.is("host:"))
+}
+
 /// The source of steps and the destination of bytes: live sockets or a recording.
 pub(crate) trait ClientFrontend {
     /// Returns the time of the next step, if it is before `until`.
@@ -152,6 +159,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
             is_quitting: false,
             closed: None,
             unanswered: [].into(),
+            postponed: Vec::new(),
         });
         self.size += 2 * size_of::<WireConnection>();
         self.emit(conn, Effect::Dial(ConnSlot(conn), address), effects);
@@ -183,7 +191,7 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
         let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&args));
         let keys = keys.filter_map(|key| store.key(0, key)).collect();
         let call = ExternalRequestId(exchanges.len() as u32);
-        connection.is_quitting = args.is_empty() || kind == CommandKind::Quit;
+        connection.is_quitting = args.is_empty() || kind == CommandKind::Quit || is_http(&args);
         connection.unanswered.push_back(call);
         // A real server knows many commands that the model's table lacks. Nearly all use data.
         let is_other_data = self.is_real

@@ -4,7 +4,7 @@ use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;
 use rebound_sim::valkey::{ExternalRequestId, Reply};
 
-use super::{ClientFrontend, RealClientBridge};
+use super::{ClientFrontend, RealClientBridge, is_http};
 use crate::commands::event;
 use crate::resp::RespFrame;
 use crate::transcript::{ConnectionCloseCause, SubscriptionEvent};
@@ -54,7 +54,13 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
             self.size += 4 * size_of_val(&heard);
             transcript.subscriptions.push(heard);
         }
-        for frame in mode.deliveries(&channel, &text) {
+        let connection = &mut transcript.connections[conn as usize];
+        if let Reply::Published(message) = reply
+            && let Some(frames) = connection.client.own_messages.remove(&message)
+        {
+            return connection.postponed.extend(frames);
+        }
+        for frame in connection.mode.deliveries(&channel, &text) {
             self.send(conn, &frame);
         }
     }
@@ -71,7 +77,14 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
             if frame.size() > MAX_REPLY_BYTES {
                 return self.hang_up(conn, CloseReason::Reset, effects);
             }
+            if is_http(&self.transcript.exchange(call).args) {
+                return self.hang_up(conn, CloseReason::Fin, effects);
+            }
             self.send(conn, &frame);
+            let postponed = &mut self.transcript.connections[conn as usize].postponed;
+            for message in std::mem::take(postponed) {
+                self.send(conn, &message);
+            }
             frame.summary()
         };
         let exchange = &mut self.transcript.exchanges[call.0 as usize];

@@ -1,6 +1,8 @@
 //! Connection commands such as `HELLO`, `AUTH` and `CLIENT` (networking.c, acl.c).
 
-use rebound_sim::valkey::{Addr, BaseVersion, Command, ErrorKind, Role};
+use std::collections::BTreeMap;
+
+use rebound_sim::valkey::{Addr, BaseVersion, Command, ErrorKind, MessageId, Role};
 
 use super::lookup::wrong_arity;
 use super::store::DATABASES;
@@ -23,6 +25,9 @@ pub(crate) struct ClientInfo {
     pub(super) database: u8,
     authenticated: bool,
     pub mode: ConnectionMode,
+    /// The deliveries of messages that the connection published to itself, while they cross the
+    /// network.
+    pub own_messages: BTreeMap<MessageId, Vec<RespFrame>>,
 }
 
 impl ClientInfo {
@@ -38,6 +43,7 @@ impl ClientInfo {
             database: 0,
             authenticated: false,
             mode: ConnectionMode::default(),
+            own_messages: BTreeMap::new(),
         }
     }
 

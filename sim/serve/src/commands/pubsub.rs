@@ -96,7 +96,12 @@ pub(super) fn publish(call: &mut CommandCall, node: &mut Node) -> HandlerResult 
     call.store
         .messages
         .insert(message, (channel.clone(), text.clone()));
-    let (here, _) = node.connection();
+    let (here, own) = node.connection();
+    // `_addReplyToBufferOrList` (7.2.7, networking.c:420) sends the publisher's copy after the reply.
+    if call.server.behaviour.base >= BaseVersion::V7_2_7 && subscribers.contains(&own) {
+        let frames = call.client.mode.deliveries(channel, text);
+        call.client.own_messages.insert(message, frames);
+    }
     let modes = (subscribers.iter()).filter_map(|slot| call.store.subscribers.get(&(here, *slot)));
     let deliveries = modes.flat_map(|mode| mode.deliveries(channel, text));
     Ok(RespFrame::number(deliveries.count()))

@@ -106,7 +106,7 @@ impl LiveServer {
                 (1 << 16) - count
             )));
         }
-        let sockets = SocketTable::new(&ports, options.max_connections)?;
+        let sockets = SocketTable::new(&ports, options.max_connections, config.behaviour)?;
         config.ports = sockets.ports();
         Ok(LiveServer {
             config,

@@ -8,6 +8,7 @@ use std::time::Duration;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 use rebound_net::CloseReason;
+use rebound_sim::valkey::Behaviour;
 use rebound_sim::valkey::ErrorKind::MaxClients;
 use socket2::SockRef;
 
@@ -62,6 +63,7 @@ pub(super) struct SocketTable {
     peers: BTreeMap<u32, AcceptedConnection>,
     opened: u32,
     most: usize,
+    behaviour: &'static Behaviour,
     /// The number of connections rejected because of the connection limit.
     pub turned_away: u64,
     /// Ports that may have connections to accept. Readiness is edge-triggered, so it is remembered
@@ -79,7 +81,11 @@ pub(super) struct SocketTable {
 
 impl SocketTable {
     /// Listens on these ports, with a limit of `most` simultaneous connections.
-    pub(super) fn new(ports: &[u16], most: usize) -> io::Result<SocketTable> {
+    pub(super) fn new(
+        ports: &[u16],
+        most: usize,
+        behaviour: &'static Behaviour,
+    ) -> io::Result<SocketTable> {
         let poll = Poll::new()?;
         let listeners = (0..)
             .zip(ports)
@@ -91,6 +97,7 @@ impl SocketTable {
             peers: BTreeMap::new(),
             opened: 0,
             most,
+            behaviour,
             turned_away: 0,
             acceptable: BTreeSet::new(),
             readable: BTreeSet::new(),
@@ -170,7 +177,7 @@ impl SocketTable {
             let _ = stream.set_nodelay(true);
             let peer = AcceptedConnection {
                 stream,
-                reader: Some(RequestReader::default()),
+                reader: Some(RequestReader::new(self.behaviour)),
                 output: VecDeque::new(),
                 closing: None,
             };

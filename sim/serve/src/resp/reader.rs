@@ -1,6 +1,8 @@
 //! An incremental request parser with Valkey's errors (8.0.1, networking.c `processMultibulkBuffer`
 //! and `processInlineBuffer`).
 
+use rebound_sim::valkey::{BaseVersion, Behaviour};
+
 use super::arg::{Arg, integer};
 
 /// `PROTO_INLINE_MAX_SIZE`
@@ -19,9 +21,28 @@ pub struct RequestReader {
     args: Vec<Arg>,
     taken: usize,
     missing: usize,
+    /// False if any two bytes count as the end of a bulk string, and any byte may follow a `\r`.
+    checks_crlf: bool,
 }
 
 impl RequestReader {
+    /// Creates the parser of a server with this behaviour. The default one is that of 8.0.
+    pub fn new(behaviour: &Behaviour) -> RequestReader {
+        RequestReader {
+            checks_crlf: behaviour.base >= BaseVersion::V9_1,
+            ..RequestReader::default()
+        }
+    }
+
+    /// Checks the line end that begins `offset` bytes into the unread input (9.1.2, networking.c:3722,
+    /// 3806 and 3866, `parseMultibulk`).
+    fn check_crlf(&self, offset: usize) -> Result<(), String> {
+        if self.checks_crlf && !self.buffer[self.read + offset..].starts_with(b"\r\n") {
+            return Err("invalid CRLF in request".to_owned());
+        }
+        Ok(())
+    }
+
     /// Appends received bytes.
     pub fn feed(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
@@ -76,6 +97,7 @@ impl RequestReader {
         let Some(line) = self.line((b'\r', 1), "mbulk count string")? else {
             return Ok(None);
         };
+        self.check_crlf(line.len())?;
         let used = line.len() + 2;
         let count = integer(&line[1..]).filter(|count| *count <= i32::MAX.into());
         self.missing = count.ok_or("invalid multibulk length")?.max(0) as usize;
@@ -91,6 +113,7 @@ impl RequestReader {
             let found = char::from(self.buffer[self.read]);
             return Err(format!("expected '$', got '{found}'"));
         };
+        self.check_crlf(line.len())?;
         let length = integer(length).filter(|length| (0..=MAX_BULK_BYTES).contains(length));
         let (start, length) = (
             line.len() + 2,
@@ -99,6 +122,7 @@ impl RequestReader {
         let Some(bytes) = self.buffer[self.read + start..].get(..length + 2) else {
             return Ok(None);
         };
+        self.check_crlf(start + length)?;
         let arg = Arg::new(&bytes[..length]);
         self.taken += arg.size();
         self.args.push(arg);
@@ -164,5 +188,23 @@ fn unquote<'a>(quote: u8, mut rest: &'a [u8], arg: &mut Vec<u8>) -> Option<&'a [
         };
         arg.push(byte);
         rest = after;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn line_ends_are_checked_from_9_1() {
+        for request in ["*1\r?$1\r\nx\r\n", "*1\r\n$1\r?x\r\n", "*1\r\n$1\r\nx?\n"] {
+            let parse = |version| {
+                let mut reader = RequestReader::new(Behaviour::named(version).unwrap());
+                reader.feed(request.as_bytes());
+                reader.request()
+            };
+            assert_eq!(parse("9.0"), Ok(Some(vec![Arg::new("x")])));
+            assert_eq!(parse("9.1"), Err("invalid CRLF in request".to_owned()));
+        }
     }
 }

@@ -66,7 +66,7 @@ impl Script {
 
     /// Sends lines at once, and waits 20 ms.
     pub fn say(&mut self, on: u32, lines: &str) -> &mut Script {
-        let mut reader = RequestReader::default();
+        let mut reader = RequestReader::new(self.setting.behaviour);
         reader.feed(format!("{lines}\r\n").as_bytes());
         while let Some(request) = reader.request().transpose() {
             match request {
