@@ -1,6 +1,5 @@
 # Runs Rebound in a workflow of GitHub Actions; docs/reference/ci-formats.md explains it,
-# docs/examples/rebound.yml
-# is a workflow to copy. Nothing is uploaded from here.
+# docs/examples/rebound.yml is a workflow to copy. Nothing is uploaded from here.
 #
 # What a caller hands in reaches the scripts as environment variables, never as text of theirs:
 # a value such as $(command) stays a value.
@@ -28,7 +27,7 @@ inputs:
     description: "sweep: the seeds A..B, from A up to but not including B"
     default: ""
   behaviour:
-    description: "sweep: whose rules nodes follow; empty for the scenario's own choice"
+    description: "sweep: whose rules nodes follow, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
     default: ""
   server:
     description: "check, sweep: a valkey-server or redis-server to run in virtual time; empty for the model"

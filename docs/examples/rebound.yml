@@ -21,7 +21,8 @@ jobs:
     timeout-minutes: 60
     permissions:
       contents: read
-      # For code scanning alone: without it, leave out the step that uploads SARIF.
+      # Only the step that uploads SARIF needs these two, and the first only in a private repository.
+      actions: read
       security-events: write
     steps:
       - uses: actions/checkout@v4
@@ -80,7 +81,8 @@ jobs:
           binary: .rebound/target/release/rebound
           command: sweep
           scenario: scenarios/handover-slow.json
-          behaviour: 8.0.1
+          # Keep the quotes: YAML reads 9.0 as the number 9.
+          behaviour: "8.0.1"
           seeds: 0..100000
           max-time: 30m
           junit: reports/sweep.xml

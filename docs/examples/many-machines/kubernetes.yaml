@@ -3,7 +3,7 @@
 #     kubectl apply -f kubernetes.yaml
 #     kubectl wait --for=condition=complete --timeout=2h job/rebound
 #
-# Then `rebound merge /results/*.json`, in a pod that mounts the same volume.
+# Then apply kubernetes-merge.yaml. Both need a ReadWriteMany claim with the name rebound-results.
 apiVersion: batch/v1
 kind: Job
 metadata:

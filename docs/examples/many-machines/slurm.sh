@@ -2,7 +2,7 @@
 # A sweep as a job array of Slurm: each task runs one shard.
 #
 #     mkdir -p parts && sbatch --wait docs/examples/many-machines/slurm.sh
-#     rebound merge parts/*.json
+#     rebound merge parts
 #
 # Tasks that are lost as a whole are submitted again, alone: sbatch --array=17,503 …
 #SBATCH --job-name=rebound
