@@ -5,6 +5,7 @@ use std::num::{IntErrorKind, ParseIntError};
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use rebound_sim::scenario::escape;
 
 use crate::commands::{
     behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, man,
@@ -135,6 +136,12 @@ pub fn parse() -> Result<Cli, ExitCode> {
         })
     });
     cli.map_err(|error| {
+        // The message quotes arguments, and a line break in a file name must not forge a line.
+        let escaped = std::env::args_os().map(|argument| escape(&argument.to_string_lossy()));
+        let error = command()
+            .try_get_matches_from(escaped)
+            .err()
+            .unwrap_or(error);
         let text = render_error(&error);
         if error.use_stderr() {
             let text = text.trim_end();

@@ -1,15 +1,18 @@
 //! Input files of `report` and `--since`: detects their format, and explains unsupported ones.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::Path;
 
+use rebound_batch::files::BoundedReader;
 use rebound_batch::stored::{CheckpointReport, inspect, is_checkpoint};
 use rebound_sim::scenario::{decode_text, nearest, resembles_scenario, reword_serde_error};
-use serde::de::DeserializeOwned;
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
 use crate::arguments::session;
-use crate::arguments::stdin::{self, MAX_BYTES};
+use crate::arguments::stdin;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
@@ -37,6 +40,9 @@ const OTHER_SCHEMAS: [(&str, &str); 10] = [
     ("rebound.report", "the output of report --format json"),
     ("rebound.recording", "a recording of real servers"),
 ];
+
+/// The size limit of a scenario. A larger text is not parsed to see whether it resembles one.
+const MAX_SCENARIO_BYTES: usize = 16 << 20;
 
 /// The end of most error messages.
 const EXPECTED: &str =
@@ -85,20 +91,22 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
 }
 
 fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInput, Failure> {
-    let bytes = read(path, piped)
-        .map_err(|error| Failure::usage(format!("cannot read {name}: {error}")))?;
-    if bytes.len() as u64 > MAX_BYTES {
-        return Err(Failure::usage(format!(
-            "{name} is larger than {} MiB: {EXPECTED}",
-            MAX_BYTES >> 20
-        )));
-    }
+    let unreadable = |error| Failure::usage(format!("cannot read {name}: {error}"));
+    let bytes = read(path, piped).map_err(unreadable)?;
     let text = decode_text(&bytes);
-    recognise(text.as_ref().map_or(&bytes, |text| text.as_bytes())).or_else(|message| {
+    let json = text.as_ref().map_or(&bytes[..], |text| text.as_bytes());
+    if json != bytes {
+        // The tokens of UTF-16 can be counted only after decoding.
+        std::io::copy(&mut BoundedReader::json(json), &mut std::io::sink()).map_err(unreadable)?;
+    }
+    recognise(json).or_else(|message| {
         // Results are strict JSON, so any other syntax is for the scenario's loader to judge.
         let extension = path.extension().and_then(|it| it.to_str());
         if matches!(extension, Some("jsonc" | "yaml" | "yml"))
-            || text.is_ok_and(|text| resembles_scenario(text.trim_start_matches('\u{feff}')))
+            || text.is_ok_and(|text| {
+                text.len() <= MAX_SCENARIO_BYTES
+                    && resembles_scenario(text.trim_start_matches('\u{feff}'))
+            })
         {
             return Ok(ReportInput::Scenario);
         }
@@ -107,14 +115,23 @@ fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInpu
 }
 
 fn read(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
-    if piped {
-        return stdin::bytes()
-            .map(<[u8]>::to_vec)
-            .map_err(std::io::Error::other);
-    }
-    let (file, mut bytes) = (std::fs::File::open(path)?, Vec::new());
-    file.take(MAX_BYTES + 1).read_to_end(&mut bytes)?;
+    let source: Box<dyn Read> = if piped {
+        Box::new(stdin::bytes().map_err(std::io::Error::other)?)
+    } else {
+        Box::new(std::fs::File::open(path)?)
+    };
+    let mut bytes = Vec::new();
+    BoundedReader::json(source).read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+/// The fields of a JSON object. Their values are skipped, and take no memory.
+type FieldNames = BTreeMap<String, IgnoredAny>;
+
+/// The field that names the format of a JSON document.
+#[derive(Deserialize)]
+struct SchemaField {
+    schema: Option<Value>,
 }
 
 /// Detects the format of `bytes`. An error is the rest of a sentence that starts with the file
@@ -124,14 +141,14 @@ fn recognise(bytes: &[u8]) -> Result<ReportInput, String> {
     if bytes.iter().all(u8::is_ascii_whitespace) {
         return Err(format!("is empty: {EXPECTED}"));
     }
-    let value: Value = match serde_json::from_slice(bytes) {
-        Ok(value) => value,
-        Err(error) => return Err(describe_syntax_error(bytes, &error)),
-    };
-    let Some(object) = value.as_object() else {
+    let syntax_error = |error| describe_syntax_error(bytes, &error);
+    if !bytes.trim_ascii_start().starts_with(b"{") {
+        let value = serde_json::from_slice(bytes).map_err(syntax_error)?;
         return Err(format!("has {}: {EXPECTED}", describe_type(&value)));
-    };
-    match object.get("schema") {
+    }
+    let object: FieldNames = serde_json::from_slice(bytes).map_err(syntax_error)?;
+    let header: SchemaField = serde_json::from_slice(bytes).map_err(syntax_error)?;
+    match &header.schema {
         Some(Value::String(schema)) => parse_by_schema(bytes, schema),
         Some(other) => Err(format!(
             "has {} as \"schema\": {EXPECTED}",
@@ -219,9 +236,11 @@ fn parse(bytes: &[u8], kind: ReportDocumentKind) -> Result<ReportDocument, Strin
 
 /// Returns a sweep's report without the fields of `--timing`, if it has them.
 fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
+    let names: FieldNames = serde_json::from_slice(bytes).ok()?;
+    names.get("wall_ns")?;
     let mut report: Value = serde_json::from_slice(bytes).ok()?;
     let fields = report.as_object_mut()?;
-    fields.remove("wall_ns")?;
+    fields.remove("wall_ns");
     fields.remove("events_per_s");
     fields.remove("seeds_per_s");
     serde_json::to_vec(&report).ok()
@@ -241,9 +260,9 @@ fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: ReportDocumentKind) -> R
 
 fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error) -> String {
     // `replay --format json` prints a sequence of values.
-    let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<Value>();
+    let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<FieldNames>();
     let first = values.next().and_then(Result::ok);
-    if let Some(Value::Object(first)) = &first
+    if let Some(first) = &first
         && first.contains_key("words")
         && first.contains_key("at_ns")
     {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use rebound_batch::compare::CompareReport;
+use rebound_batch::files;
 use rebound_batch::stored::{CheckpointReport, combine};
 
 use crate::arguments::baseline::BaselineArguments;
@@ -18,7 +19,7 @@ use crate::render::ci::CiReport;
 /// Arguments of `rebound merge`.
 #[derive(Args)]
 pub struct Arguments {
-    /// The --resume files of the shards, in any order
+    /// The --resume files of the shards, in any order; a folder stands for its *.json files
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Write the merged checkpoint to this file
@@ -37,8 +38,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     formats.probe()?;
     arguments.table.check(out)?;
     let mut ci_report = CiReport::new("rebound merge", &arguments.files[0]);
-    let outcome = match combine(&arguments.files, arguments.out.as_deref(), &find_scenario) {
-        Err(error) => Err(error.into()),
+    let merged = list_shards(arguments)
+        .and_then(|shards| Ok(combine(&shards, arguments.out.as_deref(), &find_scenario)?));
+    let outcome = match merged {
+        Err(failure) => Err(failure),
         Ok(CheckpointReport::Comparison(report)) => {
             return print_comparison(arguments, &report, out);
         }
@@ -54,6 +57,29 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Ok(_) => Err(unsupported()),
     };
     formats.finish(ci_report, outcome, out)
+}
+
+/// Replaces each folder with its JSON files, except the output of an earlier merge.
+fn list_shards(arguments: &Arguments) -> Result<Vec<PathBuf>, Failure> {
+    let mut shards = Vec::new();
+    for path in &arguments.files {
+        if !path.is_dir() {
+            shards.push(path.clone());
+            continue;
+        }
+        let mut found = files::list(path, &["json"])?;
+        if let Some(out) = &arguments.out {
+            found.retain(|file| !files::are_same(file, out));
+        }
+        if found.is_empty() {
+            return Err(Failure::usage(format!(
+                "cannot merge {}: the folder has no *.json file",
+                path.display()
+            )));
+        }
+        shards.extend(found);
+    }
+    Ok(shards)
 }
 
 fn print_comparison(

@@ -43,6 +43,13 @@ pub fn lines<'t>(text: &'t str, codes: &[&str]) -> Cow<'t, str> {
     Cow::Owned(escaped)
 }
 
+/// Escapes a file name that begins a line. GitHub's runner takes a line that begins with `::` for a
+/// command, so such a name gets `./` before it.
+pub fn file_name(name: &str) -> String {
+    let is_command = name.trim_start().starts_with("::");
+    format!("{}{}", if is_command { "./" } else { "" }, escape(name))
+}
+
 /// Replaces invisible characters with `\u` escapes. In JSON they occur only inside strings, so the
 /// value is unchanged.
 pub fn json(json: &str) -> Cow<'_, str> {

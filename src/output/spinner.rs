@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 
-use super::Output;
+use super::{Output, sanitize};
 
 /// Work that finishes sooner than this shows no spinner.
 const DELAY: Duration = Duration::from_millis(500);
@@ -33,7 +33,7 @@ fn spin(label: &str, finished: &Receiver<Infallible>) {
     let is_running_after = |wait| finished.recv_timeout(wait) == Err(RecvTimeoutError::Timeout);
     if is_running_after(DELAY) {
         let spinner = ProgressBar::new_spinner();
-        spinner.set_message(label.to_owned());
+        spinner.set_message(sanitize::message(label));
         while is_running_after(TICK) {
             spinner.tick();
         }

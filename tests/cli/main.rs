@@ -8,6 +8,8 @@ mod conform;
 mod diagrams;
 mod drawn;
 mod explorations;
+#[cfg(unix)]
+mod file_system;
 mod formats;
 mod histories;
 mod hostile;

@@ -105,3 +105,18 @@ fn a_misspelt_defect_gets_the_nearest_name() {
     let ended = lab.run(&["run", CLEAN, "--behaviour", "8.0.1 but never-promotd"]);
     assert_refused(&ended, &["no defect", "nearest: \"never-promoted\""]);
 }
+
+#[test]
+fn a_scenario_that_needs_real_servers_is_refused() {
+    let lab = Lab::empty();
+    let step = r#"{"when": {"node": "a", "logs": "Ready"}, "do": {"crash": {"node": "a"}}}"#;
+    let scenario = format!(r#"{{"name": "s", "nodes": [{{"name": "a"}}], "timeline": [{step}]}}"#);
+    lab.write("s.json", &scenario);
+    let ended = lab.run(&["mutate", "s.json"]);
+    assert_eq!(ended.code, 2);
+    let said = &ended.stderr;
+    assert!(
+        said.contains("timeline[0]") && said.contains("only into the model"),
+        "{said}"
+    );
+}

@@ -39,6 +39,23 @@ fn merged_sweeps_equal_one_sweep() {
 }
 
 #[test]
+fn a_folder_of_shards_is_merged_without_the_earlier_output() {
+    let lab = Lab::new();
+    lab.write("parts/log", "not a shard");
+    let merge = ["merge", "parts", "--out", "parts/all.json"];
+    let ended = lab.run(&merge);
+    assert!(ended.stderr.contains("no *.json file"), "{}", ended.stderr);
+    for (shard, file) in [("1/2", "parts/b.json"), ("2/2", "parts/a.json")] {
+        lab.run(&[
+            "sweep", CLEAN, "--seeds", "0..2", "--shard", shard, "--resume", file,
+        ]);
+    }
+    let named = lab.json(&["merge", "parts/b.json", "parts/a.json"]);
+    assert_eq!(named.1["seeds"]["done"], 2);
+    assert_eq!([lab.json(&merge), lab.json(&merge)], [named.clone(), named]);
+}
+
+#[test]
 fn merged_comparisons_equal_one_comparison() {
     merges_to_the_whole(&[
         "compare",

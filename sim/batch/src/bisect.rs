@@ -1,5 +1,6 @@
 //! Bisection of a finding over server versions, their rules and the remedies.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, Verdict};
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::panics::catch_run_panic;
-use crate::pool::{Pool, ResultOrder};
+use crate::pool::{JobResultCollector, Pool, ResultOrder};
 use crate::seeds::Seeds;
 use crate::shrink::select_finding;
 
@@ -71,6 +72,21 @@ pub struct BehaviourRuns {
     pub inconclusive: u64,
 }
 
+impl BehaviourRuns {
+    fn none(behaviour: &Behaviour) -> BehaviourRuns {
+        BehaviourRuns {
+            behaviour: behaviour.name.to_owned(),
+            runs: 0,
+            inconclusive: 0,
+        }
+    }
+
+    fn add(&mut self, report: &RunReport, same: Option<&FindingSignature>) {
+        self.runs += u64::from(same.is_some_and(|same| same.find(report).is_some()));
+        self.inconclusive += u64::from(report.verdict == Verdict::Inconclusive);
+    }
+}
+
 /// Two adjacent versions of which only one has the finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Turned", deny_unknown_fields)]
@@ -118,15 +134,24 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         })
     };
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let own: Vec<RunReport> = pool.results(options.seeds.0.clone(), runner, own)?;
-    let select = |report| select_finding(report, options.check).ok();
-    let same = own.iter().find_map(select).map(FindingSignature::of);
+    let mut first = FirstFindingCounter {
+        check: options.check,
+        same: None,
+        runs: BehaviourRuns::none(options.behaviour),
+    };
+    let seeds = options.seeds.0.clone();
+    pool.run(
+        seeds,
+        runner,
+        |runner, seed, _| own(runner, seed).into(),
+        &mut first,
+    )?;
+    let (same, under) = (first.same, first.runs);
     let bisection = Bisection {
         options,
         pool,
         same: same.as_ref(),
     };
-    let under = bisection.count_runs(options.behaviour, &own);
     let (versions, turns, remedies) = match same {
         None => Default::default(),
         Some(_) => {
@@ -150,6 +175,27 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     })
 }
 
+/// Picks the finding to bisect from runs that arrive in seed order, and counts the runs that have it.
+struct FirstFindingCounter {
+    check: Option<CheckId>,
+    same: Option<FindingSignature>,
+    runs: BehaviourRuns,
+}
+
+impl JobResultCollector<RunReport> for FirstFindingCounter {
+    fn done(&mut self, _: usize, report: RunReport) {
+        if self.same.is_none() {
+            let finding = select_finding(&report, self.check).ok();
+            self.same = finding.map(FindingSignature::of);
+        }
+        self.runs.add(&report, self.same.as_ref());
+    }
+
+    fn tick(&mut self) -> ControlFlow<()> {
+        ControlFlow::Continue(())
+    }
+}
+
 /// The context for counting one finding under several behaviours.
 struct Bisection<'a> {
     options: &'a BisectOptions,
@@ -158,27 +204,17 @@ struct Bisection<'a> {
 }
 
 impl Bisection<'_> {
-    /// Counts the `reports` that have the finding.
-    fn count_runs(&self, behaviour: &Behaviour, reports: &[RunReport]) -> BehaviourRuns {
-        let has = |report: &&RunReport| self.same.is_some_and(|same| same.find(report).is_some());
-        let stopped = |report: &&RunReport| report.verdict == Verdict::Inconclusive;
-        BehaviourRuns {
-            behaviour: behaviour.name.to_owned(),
-            runs: reports.iter().filter(has).count() as u64,
-            inconclusive: reports.iter().filter(stopped).count() as u64,
-        }
-    }
-
     fn try_all(&self, behaviours: &[&'static Behaviour]) -> Result<Vec<BehaviourRuns>, Error> {
         let plan = &self.options.plan;
         let work = |(): &mut (), behaviour: &&'static Behaviour| {
             let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
-            let seeds = self.options.seeds.0.clone();
-            let reports = seeds.map(|seed| {
-                catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))
-            });
-            let reports = reports.collect::<Result<Vec<_>, Error>>()?;
-            Ok(self.count_runs(behaviour, &reports))
+            let mut runs = BehaviourRuns::none(behaviour);
+            for seed in self.options.seeds.0.clone() {
+                let report =
+                    catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))?;
+                runs.add(&report, self.same);
+            }
+            Ok(runs)
         };
         self.pool.results(behaviours, || (), work)
     }

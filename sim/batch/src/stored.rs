@@ -146,6 +146,7 @@ fn report_comparison(
 
 /// Tells the checkpoint of a sweep from that of a comparison, and refuses any other file.
 fn is_sweep(path: &Path) -> Result<bool, Error> {
+    files::reject_special(path)?;
     let header: CheckpointHeader = files::read_json(path, EXPECTED)?;
     match header.kind() {
         SavedSweep::KIND => Ok(true),

@@ -1,7 +1,9 @@
 //! The text output of `rebound check-history`.
 
+use rebound_sim::scenario::escape;
+
 use super::report::{HistoriesReport, HistoryReport, HistoryVerdict, ViolationReport};
-use crate::output::{Output, Style};
+use crate::output::{Output, Style, sanitize};
 use crate::render::text::format::{count, grouped, row, wrap};
 
 /// The most violations to explain for one history. The JSON output has all of them.
@@ -35,13 +37,16 @@ fn heading(out: &Output, history: &HistoryReport) -> String {
         HistoryVerdict::Undecided if history.is_empty() => (Style::Warning, "nothing to check"),
         HistoryVerdict::Undecided => (Style::Warning, "undecided"),
     };
-    format!("{}: {}\n", history.file, out.paint(style, verdict))
+    let file = sanitize::file_name(&history.file);
+    format!("{file}: {}\n", out.paint(style, verdict))
 }
 
 fn details(history: &HistoryReport) -> String {
     let guessed = if history.guessed { " (guessed)" } else { "" };
     let initial = history.initial.as_ref();
-    let initial = initial.map_or(String::new(), |value| format!(", initially {value}"));
+    let initial = initial.map_or(String::new(), |value| {
+        format!(", initially {}", escape(value))
+    });
     let operations = &history.operations;
     let mut text = row("model", &format!("{}{guessed}{initial}", history.model));
     text.push_str(&row(
@@ -58,7 +63,7 @@ fn details(history: &HistoryReport) -> String {
         text.push_str(&wrap(&format!("Undecided: {why}."), "  "));
     }
     for violation in history.misfits.iter().take(MAX_EXPLAINED) {
-        text.push_str(&wrap(&explain(violation), "  "));
+        text.push_str(&wrap(&escape(&explain(violation)), "  "));
     }
     let more = history.misfits.len().saturating_sub(MAX_EXPLAINED);
     if more > 0 {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::{LiveRunObstacle, live_obstacles};
+use rebound_sim::scenario::{LiveRunObstacle, escape, live_obstacles};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -72,7 +72,7 @@ pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, F
             (false, false) => (Style::Warning, "cannot"),
         };
         let word = out.paint(style, word);
-        out.text(&format!("{word}  {}\n", scenario.scenario))?;
+        out.text(&format!("{word}  {}\n", escape(&scenario.scenario)))?;
         for step in &scenario.cannot {
             out.text(&format!("          {}: {}\n", step.place, step.why))?;
         }

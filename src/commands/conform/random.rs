@@ -10,7 +10,7 @@ use rebound_batch::Seeds;
 use rebound_batch::files;
 use rebound_conform::live::{LiveError, LiveRun, ServerBinary, verdict};
 use rebound_conform::{ModelAgreement, ModelRunEnvelope};
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::scenario::{Plan, escape, parse};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -214,7 +214,7 @@ impl MinimalScenario {
     /// Returns the saved file's path, or else the scenario and the events themselves.
     pub fn text(&self) -> String {
         match &self.file {
-            Some(file) => format!("  smallest      {file}\n"),
+            Some(file) => format!("  smallest      {}\n", escape(file)),
             None => format!("  smallest      {}\n{}", self.scenario, self.stories.text()),
         }
     }

@@ -6,11 +6,12 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use flate2::read::MultiGzDecoder;
+use rebound_batch::files::{BoundedReader, are_same, is_special};
 use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
 use rebound_conform::{
     AspectOutcome, ComparedAspect, ModelAgreement, cluster, compare_recording, parse,
 };
-use rebound_sim::scenario::quoted;
+use rebound_sim::scenario::{escape, quoted};
 use rebound_sim::valkey::Behaviour;
 
 use super::report::ConformRun;
@@ -110,12 +111,12 @@ fn unreadable(file: &Path, why: String) -> ConformRun {
     let row = ComparedAspect {
         what: "the file".to_owned(),
         compared: 0,
-        outcome: AspectOutcome::NotCompared { why },
+        outcome: AspectOutcome::NotCompared { why: escape(&why) },
     };
     ConformRun::new(
         file,
         ModelAgreement {
-            label: name.into_owned(),
+            label: escape(&name),
             version: "not read".to_owned(),
             behaviour: "nothing",
             scenario: "no".to_owned(),
@@ -144,11 +145,23 @@ fn collect_files(path: &Path, named: bool, files: &mut Vec<RecordingFile>) -> Re
     entries.sort_unstable();
     for child in entries {
         let name = child.to_string_lossy().into_owned();
-        if child.is_dir() || name.ends_with(".jsonl") || name.ends_with(".jsonl.gz") {
+        let is_recording = name.ends_with(".jsonl") || name.ends_with(".jsonl.gz");
+        let is_wanted = if child.is_dir() {
+            !is_own_ancestor(&child)
+        } else {
+            is_recording && !is_special(&child)
+        };
+        if is_wanted {
             collect_files(&child, false, files)?;
         }
     }
     Ok(())
+}
+
+/// Returns whether `folder` is a link back to a folder through which it was reached.
+fn is_own_ancestor(folder: &Path) -> bool {
+    let mut ancestors = folder.ancestors().skip(1);
+    ancestors.any(|ancestor| are_same(ancestor, folder))
 }
 
 fn compare(
@@ -167,18 +180,13 @@ fn compare(
     Ok((ConformRun::new(file, agreement), lines, behaviour))
 }
 
-/// The limit on a recording's uncompressed size, far above that of any real one.
-const MAX_BYTES: u64 = 256 << 20;
-
 fn read_text(file: &Path) -> std::io::Result<String> {
     let open = File::open(file)?;
     let mut text = String::new();
     if file.extension().is_some_and(|extension| extension == "gz") {
-        MultiGzDecoder::new(open)
-            .take(MAX_BYTES)
-            .read_to_string(&mut text)?;
+        BoundedReader::json(MultiGzDecoder::new(open)).read_to_string(&mut text)?;
     } else {
-        open.take(MAX_BYTES).read_to_string(&mut text)?;
+        BoundedReader::json(open).read_to_string(&mut text)?;
     }
     Ok(text)
 }

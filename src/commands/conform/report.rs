@@ -4,6 +4,7 @@ use std::path::Path;
 
 use rebound_conform::ModelAgreement;
 use rebound_conform::live::verdict::{FindingVerdict, LiveVerdict};
+use rebound_sim::scenario::escape;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -195,7 +196,7 @@ impl ConformRun {
             ));
         }
         if let Some(recording) = &self.recording {
-            text.push_str(&format!("  recording     {recording}\n"));
+            text.push_str(&format!("  recording     {}\n", escape(recording)));
         }
         if let Some(smallest) = self.random.as_ref().and_then(|r| r.smallest.as_ref()) {
             text.push_str(&smallest.text());

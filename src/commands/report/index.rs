@@ -31,6 +31,7 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         match path.extension().and_then(|extension| extension.to_str()) {
+            _ if files::is_special(&path) => {}
             Some("html") => pages.extend(read_entry(&path)),
             Some("json") if path == regression_file(folder) => {}
             Some("json") if is_report(&path) => report = report.max(Some(path)),
@@ -74,7 +75,7 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
 fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
     let Some(out) = out else {
         let path = folder.join(INDEX_FILE);
-        return if path.exists() && !is_index(&path) {
+        return if path.exists() && (files::is_special(&path) || !is_index(&path)) {
             Err(Failure::usage(format!(
                 "{} already exists and is not a report index: use --out to name another file in \
                  that folder",

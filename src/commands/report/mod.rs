@@ -166,7 +166,7 @@ fn announce(
             findings: statuses.iter().map(FindingEntry::from).collect(),
         })?;
     } else if out.quiet() {
-        out.text(&format!("{shown}\n"))?;
+        out.text(&format!("{}\n", sanitize::file_name(&shown)))?;
     } else {
         let since = baseline::text(statuses);
         out.text(&format!("wrote {}{remark}\n{since}", escape(&shown)))?;

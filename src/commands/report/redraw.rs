@@ -88,5 +88,8 @@ fn candidates(name: &str, source: &Path) -> Vec<PathBuf> {
     }
     let folders = source.parent().into_iter().chain([Path::new("scenarios")]);
     let files = |folder: &Path| SCENARIO_EXTENSIONS.map(|it| folder.join(format!("{name}.{it}")));
-    folders.flat_map(files).collect()
+    folders
+        .flat_map(files)
+        .filter(|path| path.is_file())
+        .collect()
 }

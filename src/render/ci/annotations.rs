@@ -6,6 +6,7 @@ use rebound_sim::scenario::escape;
 
 use super::report::{CiCase, CiReport};
 use super::rule::{CiRule, Severity};
+use crate::output::sanitize;
 
 /// GitHub shows this many annotations of each level for a step, and silently drops the rest.
 const MAX_PER_LEVEL: usize = 10;
@@ -61,9 +62,11 @@ fn annotation(kind: &str, rule: CiRule, case: &CiCase) -> String {
 
 /// Escapes the text after the second `::`.
 fn escape_message(text: &str) -> String {
-    text.replace('%', "%25")
+    let text = text
+        .replace('%', "%25")
         .replace('\r', "%0D")
-        .replace('\n', "%0A")
+        .replace('\n', "%0A");
+    sanitize::lines(&text, &[]).into_owned()
 }
 
 /// Escapes a property value, which `:` and `,` would otherwise end.
@@ -101,6 +104,16 @@ mod tests {
              title=expectation%3A s/a%2Cb%3Ac%25\\n%3A%3Aerror%3A%3Ax.json under 8.0.1::\
              expected 100%25 clean; found a, b: c\n"
         );
+    }
+
+    #[test]
+    fn a_file_name_has_no_control_characters() {
+        let mut ci_report = CiReport::new("rebound check", ".");
+        let case = failed("a\x1b[2J\u{85}\u{202e}.json", CiCaseStatus::Failed);
+        ci_report.cases.push(case);
+        let text = lines(&ci_report);
+        let start = r"::error file=a\u{1b}[2J\u{85}\u{202e}.json,";
+        assert!(text.starts_with(start) && text.is_ascii(), "{text:?}");
     }
 
     #[test]

@@ -159,7 +159,9 @@ impl ExplanationStepPicker<'_> {
     }
 
     fn into_explanation(mut self) -> FindingExplanation {
-        let json = rebound_sim::scenario::read_text(Path::new(&self.plan.path)).ok();
+        // A pipe cannot be read a second time.
+        let file = Some(Path::new(&self.plan.path)).filter(|file| file.is_file());
+        let json = file.and_then(|file| rebound_sim::scenario::read_text(file).ok());
         let place = |path: &str| {
             let location = FileLocation::inside(Path::new(&self.plan.path), json.as_deref(), path);
             SourceLocation::from(&location)

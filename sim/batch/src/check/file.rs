@@ -58,6 +58,7 @@ impl RegressionFile {
         if !path.exists() {
             return Ok(Vec::new());
         }
+        files::reject_special(path)?;
         let file: RegressionFile = files::read_json(path, "a file of regression seeds")?;
         if file.schema != Regressions::SCHEMA {
             return Err(Error::Input(format!(

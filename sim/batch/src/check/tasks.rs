@@ -12,6 +12,7 @@ use rebound_sim::valkey::Behaviour;
 use super::CheckError;
 use super::location::FileLocation;
 use crate::error::Error;
+use crate::files;
 
 /// One regression entry, or one expectation under one behaviour.
 #[derive(Clone, Debug)]
@@ -85,6 +86,7 @@ impl FileProblems {
 }
 
 fn load_scenario(path: &Path) -> Result<Arc<Plan>, (FileLocation, Error)> {
+    files::reject_special(path).map_err(|error| (FileLocation::of(path), error.into()))?;
     load(path)
         .map(Arc::new)
         .map_err(|error| (FileLocation::of_error(&error), error.into()))
@@ -100,20 +102,9 @@ pub fn regression_file(folder: &Path) -> PathBuf {
 /// # Errors
 /// If the folder cannot be read.
 pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
-    let failed = |error: std::io::Error| {
-        Error::Input(format!("cannot read folder {}: {error}", folder.display()))
-    };
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(failed)? {
-        let path = entry.map_err(failed)?.path();
-        let extension = path.extension().unwrap_or_default();
-        if SCENARIO_EXTENSIONS.iter().any(|it| extension == *it)
-            && !path.ends_with("regressions.json")
-        {
-            found.push(path);
-        }
-    }
-    found.sort_unstable();
+    let found = files::list(folder, &SCENARIO_EXTENSIONS);
+    let mut found = found.map_err(|error| Error::Input(error.to_string()))?;
+    found.retain(|path| !path.ends_with("regressions.json"));
     Ok(found)
 }
 

@@ -48,7 +48,14 @@ pub(crate) trait CheckpointedJobState: Serialize + DeserializeOwned {
     /// seeds than it had then.
     fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error>;
 
-    /// Sums at least one finished shard. The shards come in any order and together cover `seeds`.
+    /// Adds the results of a shard of the same job at once, if their order does not matter.
+    /// Otherwise it returns the shard, to be held for [`Self::sum`].
+    fn absorb(&mut self, shard: Self) -> Option<Self> {
+        Some(shard)
+    }
+
+    /// Sums at least one finished shard. The shards come in any order, and with those that they have
+    /// absorbed they cover `seeds`.
     fn sum(shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error>;
 }
 
@@ -185,6 +192,7 @@ impl CheckpointFile {
 
     fn read<T: CheckpointedJobState>(&self) -> Result<(CheckpointBuildInfo, T), Error> {
         let expected = format!("the checkpoint of a {}", T::JOB);
+        files::reject_special(&self.path)?;
         let header: CheckpointHeader = files::read_json(&self.path, &expected)?;
         let version = header.schema.strip_prefix(T::KIND);
         let version = version.and_then(|rest| rest.strip_prefix('/'));

@@ -1,6 +1,6 @@
 //! Merging of the checkpoints of several shards.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::file::{Checkpoint, CheckpointFile, CheckpointedJobState};
 use crate::error::Error;
@@ -13,14 +13,38 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
     /// If they differ in anything but their seeds, or do not cover a range of seeds exactly once.
     pub fn merge(paths: &[PathBuf]) -> Result<Self, Error> {
         let first = CheckpointFile::to_merge(&paths[0], &paths[0]).load::<T>()?;
+        let mut extents = vec![ShardExtent::of(&paths[0], &first.state)];
         let mut shards = vec![first.state];
         for path in &paths[1..] {
             let other = CheckpointFile::to_merge(path, &paths[0]);
-            shards.push(other.read_matching(&first.origin, &shards[0])?);
+            let shard = other.read_matching(&first.origin, &shards[0])?;
+            extents.push(ShardExtent::of(path, &shard));
+            let held = shards[0].absorb(shard);
+            shards.extend(held);
         }
-        let seeds = covered_seeds(paths.iter().zip(&shards).collect())?;
+        let seeds = covered_seeds(extents)?;
         let state = T::sum(shards, seeds)?;
         Ok(Checkpoint { state, ..first })
+    }
+}
+
+/// The seeds of one shard.
+struct ShardExtent<'a> {
+    path: &'a Path,
+    seeds: Seeds,
+    finished: u64,
+    /// The range that was split, or else the shard's own.
+    whole: Seeds,
+}
+
+impl<'a> ShardExtent<'a> {
+    fn of(path: &'a Path, shard: &impl CheckpointedJobState) -> ShardExtent<'a> {
+        ShardExtent {
+            path,
+            seeds: shard.seeds().clone(),
+            finished: shard.finished_count(),
+            whole: shard.part_of().unwrap_or(shard.seeds()).clone(),
+        }
     }
 }
 
@@ -28,36 +52,36 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
 ///
 /// # Errors
 /// If a shard is unfinished, two overlap, or one is missing.
-fn covered_seeds<T: CheckpointedJobState>(mut shards: Vec<(&PathBuf, &T)>) -> Result<Seeds, Error> {
-    shards.sort_by_key(|(_, shard)| shard.seeds().0.start);
-    for (path, shard) in &shards {
-        let (seeds, done) = (shard.seeds(), shard.finished_count());
+fn covered_seeds(mut shards: Vec<ShardExtent<'_>>) -> Result<Seeds, Error> {
+    shards.sort_by_key(|shard| shard.seeds.0.start);
+    for shard in &shards {
+        let (seeds, done) = (&shard.seeds, shard.finished);
         if done < seeds.count() {
             return Err(Error::Input(format!(
                 "cannot merge {}: it has {done} of its {} seeds ({seeds}); rerun the command that \
                  wrote it to finish them",
-                path.display(),
+                shard.path.display(),
                 seeds.count(),
             )));
         }
     }
-    for ((path, shard), (next_path, next)) in shards.iter().zip(&shards[1..]) {
-        let common = next.seeds().0.start..shard.seeds().0.end.min(next.seeds().0.end);
+    for (shard, next) in shards.iter().zip(&shards[1..]) {
+        let common = next.seeds.0.start..shard.seeds.0.end.min(next.seeds.0.end);
         if !common.is_empty() {
             return Err(Error::Input(format!(
                 "cannot merge {} and {}: both have seeds {}",
-                path.display(),
-                next_path.display(),
+                shard.path.display(),
+                next.path.display(),
                 Seeds(common)
             )));
         }
     }
     let span = (shards.iter())
-        .map(|(_, shard)| shard.part_of().unwrap_or(shard.seeds()).0.clone())
+        .map(|shard| shard.whole.0.clone())
         .reduce(|one, other| one.start.min(other.start)..one.end.max(other.end))
         .unwrap_or_default();
-    let ends = shards.iter().map(|(_, shard)| shard.seeds().0.end);
-    let starts = shards.iter().map(|(_, shard)| shard.seeds().0.start);
+    let ends = shards.iter().map(|shard| shard.seeds.0.end);
+    let starts = shards.iter().map(|shard| shard.seeds.0.start);
     let mut gaps = std::iter::once(span.start)
         .chain(ends)
         .zip(starts.chain([span.end]));

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use rebound_sim::scenario::{self, Plan};
 
 use crate::error::Error;
+use crate::files;
 
 /// The scenario that a checkpoint refers to.
 #[derive(Copy, Clone, Debug)]
@@ -55,6 +56,7 @@ impl ScenarioRef<'_> {
                 "the scenario came from standard input".to_owned(),
             ));
         }
+        files::reject_special(Path::new(self.path))?;
         let plan = scenario::load(Path::new(self.path)).map_err(|error| {
             Error::Resume(format!(
                 "{error} (paths are relative to the directory in which the seeds were run)"

@@ -7,6 +7,7 @@ use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, InjectedDefect};
 use rebound_sim::world::ScenarioRunner;
+use xxhash_rust::xxh3::Xxh3Default;
 
 use super::report::{Mutant, MutantOutcome, ScenarioMutants};
 use crate::check::{ExpectationTally, relax_for};
@@ -22,15 +23,10 @@ pub(super) struct BaselineRuns<'a> {
     seeds: &'a Seeds,
     /// The expectation that a mutant must violate to count as detected.
     expectation: Expectation,
-    /// The runs, in the order of seeds.
-    runs: Vec<RunDigest>,
+    /// A hash of the runs' trace hashes, in the order of seeds.
+    traces: u128,
     /// The report, without any mutants yet.
     pub(super) report: ScenarioMutants,
-}
-
-struct RunDigest {
-    trace_hash: String,
-    found: Vec<String>,
 }
 
 impl<'a> BaselineRuns<'a> {
@@ -44,18 +40,19 @@ impl<'a> BaselineRuns<'a> {
         seeds: &'a Seeds,
     ) -> Result<BaselineRuns<'a>, Error> {
         let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
-        let mut run =
-            |seed| catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace));
-        let runs: Vec<RunReport> = seeds.0.clone().map(&mut run).collect::<Result<_, _>>()?;
         let mut written = plan.expect.iter();
         let written = written.find(|expectation| expectation.behaviours.contains(&behaviour));
-        let expectation = written
-            .cloned()
-            .unwrap_or_else(|| implicit_expectation(&runs));
-        let expectation = relax_for(expectation, seeds.count());
+        let expectation = written.cloned().unwrap_or_else(any_verdict);
+        let mut expectation = relax_for(expectation, seeds.count());
         let mut tally = ExpectationTally::new(&expectation);
-        for (seed, run) in seeds.0.clone().zip(&runs) {
-            tally.add(seed, run);
+        let (mut traces, mut most_events) = (Xxh3Default::new(), 0);
+        let mut silent = CheckId::ALL.to_vec();
+        for seed in seeds.0.clone() {
+            let run = catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))?;
+            tally.add(seed, &run);
+            traces.update(run.trace_hash.as_bytes());
+            most_events = most_events.max(run.events);
+            silent.retain(|check| run.found().all(|name| name != check.name()));
         }
         let report = ScenarioMutants {
             scenario: plan.name.clone(),
@@ -64,15 +61,15 @@ impl<'a> BaselineRuns<'a> {
             unexpected: (!tally.passed()).then(|| tally.found()),
             broken: Vec::new(),
         };
-        let seen = |run: &RunReport| RunDigest {
-            trace_hash: run.trace_hash.clone(),
-            found: run.found().map(str::to_owned).collect(),
-        };
+        // Without an expectation, a mutant is detected by any check that is silent here.
+        if written.is_none() {
+            expectation.never = silent;
+        }
         Ok(BaselineRuns {
-            plan: Arc::new(with_event_budget(plan, &runs)),
+            plan: Arc::new(with_event_budget(plan, most_events)),
             behaviour,
             seeds,
-            runs: runs.iter().map(seen).collect(),
+            traces: traces.digest128(),
             expectation,
             report,
         })
@@ -80,9 +77,12 @@ impl<'a> BaselineRuns<'a> {
 
     /// Injects `defect` and runs the same seeds, stopping as soon as the expectation is certain to
     /// fail.
-    pub(super) fn try_defect(&self, defect: InjectedDefect) -> Mutant {
+    ///
+    /// # Errors
+    /// If the unmodified model panics.
+    pub(super) fn try_defect(&self, defect: InjectedDefect) -> Result<Mutant, Error> {
         let Some(broken) = self.behaviour.broken_by(defect) else {
-            return Mutant::plain(defect, MutantOutcome::NotBroken);
+            return Ok(Mutant::plain(defect, MutantOutcome::NotBroken));
         };
         let noticed = |seed: Option<u64>, by: String| Mutant {
             by: Some(by),
@@ -91,44 +91,48 @@ impl<'a> BaselineRuns<'a> {
         };
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), broken);
         let mut tally = ExpectationTally::new(&self.expectation);
-        let mut reached = false;
-        for (seed, unmodified) in self.seeds.0.clone().zip(&self.runs) {
+        let mut traces = Xxh3Default::new();
+        for seed in self.seeds.0.clone() {
             let run = match catch_panic(|| runner.run(seed, &mut NoTrace)) {
                 Ok(run) => run,
                 // A violated invariant counts as detection, because it would also fail `check`.
-                Err(panic) => return noticed(Some(seed), format!("internal error: {panic}")),
+                Err(panic) => return Ok(noticed(Some(seed), format!("internal error: {panic}"))),
             };
-            reached |= run.trace_hash != unmodified.trace_hash;
+            traces.update(run.trace_hash.as_bytes());
             tally.add(seed, &run);
             if tally.is_refuted_early() {
-                return noticed(Some(seed), describe_difference(&run, unmodified));
+                drop(runner);
+                let by = describe_difference(&run, &self.repeat(seed)?);
+                return Ok(noticed(Some(seed), by));
             }
         }
-        match (tally.passed(), reached) {
+        Ok(match (tally.passed(), traces.digest128() != self.traces) {
             (false, _) => noticed(tally.culprit(), tally.found()),
             (true, true) => Mutant::plain(defect, MutantOutcome::Unseen),
             (true, false) => Mutant::plain(defect, MutantOutcome::NotReached),
-        }
+        })
+    }
+
+    /// Runs one seed of the unmodified model again, which is cheaper than keeping every report.
+    fn repeat(&self, seed: u64) -> Result<RunReport, Error> {
+        catch_run_panic(&self.plan, self.behaviour, seed, || {
+            ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour).run(seed, &mut NoTrace)
+        })
     }
 }
 
 /// Limits mutants to ten times the events of the unmodified model, plus a margin. That is enough to
 /// detect a client that is redirected forever.
-fn with_event_budget(plan: &Plan, runs: &[RunReport]) -> Plan {
+fn with_event_budget(plan: &Plan, most_events: u64) -> Plan {
     const MORE: u64 = 100_000;
-    let most = runs.iter().map(|run| run.events).max().unwrap_or(0);
     let mut plan = plan.clone();
-    let limit = plan.limits.max_events.min(10 * most + MORE);
+    let limit = plan.limits.max_events.min(10 * most_events + MORE);
     plan.limits.max_events = limit;
     plan
 }
 
-/// Returns the expectation for a scenario that has none: no check fires that is silent in `runs`.
-fn implicit_expectation(runs: &[RunReport]) -> Expectation {
-    let found = |check: &CheckId| {
-        runs.iter()
-            .any(|run| run.found().any(|it| it == check.name()))
-    };
+/// Returns the expectation that any conclusive runs meet.
+fn any_verdict() -> Expectation {
     Expectation {
         behaviours: Vec::new(),
         verdict: ExpectedVerdict::Share {
@@ -136,25 +140,17 @@ fn implicit_expectation(runs: &[RunReport]) -> Expectation {
             most: 1_000,
         },
         findings: Vec::new(),
-        never: CheckId::ALL
-            .into_iter()
-            .filter(|check| !found(check))
-            .collect(),
+        never: Vec::new(),
         max_chain: None,
         min_max_chain: None,
     }
 }
 
 /// Describes how a mutant's run differs from the unmodified run with the same seed.
-fn describe_difference(run: &RunReport, unmodified: &RunDigest) -> String {
-    let found: Vec<&str> = run.found().collect();
-    let new = found
-        .iter()
-        .filter(|check| !unmodified.found.iter().any(|was| was == *check));
-    let gone = unmodified
-        .found
-        .iter()
-        .filter(|was| !found.contains(&was.as_str()));
+fn describe_difference(run: &RunReport, unmodified: &RunReport) -> String {
+    let [found, before] = [run, unmodified].map(|run| run.found().collect::<Vec<_>>());
+    let new = found.iter().filter(|check| !before.contains(check));
+    let gone = before.iter().filter(|check| !found.contains(check));
     let new = new.map(|check| (*check).to_owned());
     let parts: Vec<String> = new.chain(gone.map(|was| format!("no {was}"))).collect();
     if parts.is_empty()

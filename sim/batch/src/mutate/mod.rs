@@ -50,11 +50,20 @@ pub struct MutateProgress {
 /// Runs every scenario with every defect.
 ///
 /// # Errors
-/// If the unmodified model panics, or the observer stops the job.
+/// If a scenario needs real servers, the unmodified model panics, or the observer stops the job.
 pub fn mutate(
     options: &MutateOptions,
     observer: &mut impl ProgressListener<MutateProgress>,
 ) -> Result<MutateReport, Error> {
+    for plan in &options.plans {
+        if let Some(place) = plan.needs_real_servers() {
+            return Err(Error::Input(format!(
+                "{}: {place}: this needs real servers, and mutate injects defects only into the \
+                 model, which has no logs, files or wall clock",
+                plan.path
+            )));
+        }
+    }
     let threads = memory_limit::max_threads(options.threads, options.plans.iter().map(Arc::as_ref));
     let mut work = MutationJobRunner {
         pool: Pool::new(threads, ResultOrder::OfJobs),
@@ -74,7 +83,7 @@ pub fn mutate(
     }
     work.of = (unmodified.len() + pairs.len()) as u64;
     let tried = work.run_all(pairs, |(index, defect)| {
-        Ok((index, unmodified[index].try_defect(defect)))
+        Ok((index, unmodified[index].try_defect(defect)?))
     })?;
     let mut scenarios: Vec<ScenarioMutants> = unmodified
         .into_iter()

@@ -116,16 +116,19 @@ impl CheckpointedJobState for SavedSweep {
         Ok(())
     }
 
-    fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
-        let mut sum = shards.remove(0);
-        for shard in shards {
-            sum.tally.merge(shard.tally);
-            if let (Some(ours), Some(theirs)) = (&mut sum.outages, &shard.outages) {
-                for (ours, theirs) in ours.iter_mut().zip(theirs) {
-                    ours.merge(theirs);
-                }
+    fn absorb(&mut self, shard: Self) -> Option<Self> {
+        self.tally.merge(shard.tally);
+        if let (Some(ours), Some(theirs)) = (&mut self.outages, &shard.outages) {
+            for (ours, theirs) in ours.iter_mut().zip(theirs) {
+                ours.merge(theirs);
             }
         }
+        None
+    }
+
+    fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
+        // The first has absorbed all others.
+        let mut sum = shards.remove(0);
         sum.finished.add(seeds.0.clone());
         (sum.seeds, sum.part_of) = (seeds, None);
         Ok(sum)

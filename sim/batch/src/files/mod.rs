@@ -1,13 +1,17 @@
 //! File input and output. Writes are atomic: they go to a temporary file that is then renamed.
 
+mod limits;
+
 use std::fmt;
 use std::fs::File;
 use std::io::{BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::reword_serde_error;
+use rebound_sim::scenario::{decode_text, reword_serde_error};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+pub use limits::BoundedReader;
 
 /// A file that cannot be read or written. The message names the file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -104,9 +108,41 @@ fn remove_abandoned(folder: &Path) {
 }
 
 /// Returns whether `path` is a special file, such as `/dev/null` or a pipe. Those are written in
-/// place, never replaced.
-fn is_device(path: &Path) -> bool {
+/// place, never replaced. Opening one can block forever, so they are read only if the user names
+/// them, and only once.
+pub fn is_special(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|data| !data.is_file() && !data.is_dir())
+}
+
+/// Checks a path that is read more than once, or that the user did not name.
+///
+/// # Errors
+/// If it is a special file.
+pub(crate) fn reject_special(path: &Path) -> Result<(), FileError> {
+    if is_special(path) {
+        let why = "it is a pipe, a socket or a device: expected a regular file";
+        return Err(FileError::cannot_read(path, why));
+    }
+    Ok(())
+}
+
+/// Returns the entries of a folder that have one of `extensions`, sorted by name, without special
+/// files.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn list(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, FileError> {
+    let failed = |error| FileError(format!("cannot read folder {}: {error}", folder.display()));
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(folder).map_err(failed)? {
+        let path = entry.map_err(failed)?.path();
+        let extension = path.extension().unwrap_or_default();
+        if extensions.iter().any(|it| extension == *it) && !is_special(&path) {
+            found.push(path);
+        }
+    }
+    found.sort_unstable();
+    Ok(found)
 }
 
 /// Resolves symbolic links, so that a write replaces the target and not the link.
@@ -129,7 +165,7 @@ pub fn write(path: &Path, contents: &[u8]) -> Result<(), FileError> {
     if path.is_dir() {
         return Err(failed(std::io::ErrorKind::IsADirectory.into()));
     }
-    if is_device(path) {
+    if is_special(path) {
         let device = File::options().write(true).open(path);
         return device
             .and_then(|mut device| device.write_all(contents))
@@ -163,7 +199,7 @@ pub fn probe(path: &Path) -> Result<(), FileError> {
     if path.is_dir() {
         return Err(FileError::cannot_write(path, "it is a folder"));
     }
-    if is_device(path) {
+    if is_special(path) {
         return Ok(());
     }
     match create_temporary(&resolve_links(path)) {
@@ -183,9 +219,6 @@ pub fn prepare_folder(folder: &Path) -> Result<(), FileError> {
     probe(&folder.join("file"))
 }
 
-/// The size limit for reading, in bytes. No schedule or checkpoint comes near it.
-const MAX_READ_BYTES: u64 = 256 << 20;
-
 /// Opens a file for reading. Unlike `File::open`, this refuses a folder.
 fn open_file(path: &Path) -> Result<File, FileError> {
     let unreadable = |error: std::io::Error| FileError::cannot_read(path, error);
@@ -195,31 +228,27 @@ fn open_file(path: &Path) -> Result<File, FileError> {
     File::open(path).map_err(unreadable)
 }
 
-/// Reads a UTF-8 file.
+/// Reads a file in UTF-8 or UTF-16.
 ///
 /// # Errors
-/// If the file cannot be read or exceeds 256 MB.
+/// If the file cannot be read or exceeds 256 MiB.
 pub fn read_text(path: &Path) -> Result<String, FileError> {
-    let mut text = String::new();
-    let mut file = open_file(path)?.take(MAX_READ_BYTES + 1);
-    file.read_to_string(&mut text)
+    let mut bytes = Vec::new();
+    BoundedReader::text(open_file(path)?)
+        .read_to_end(&mut bytes)
         .map_err(|error| FileError::cannot_read(path, error))?;
-    if text.len() as u64 > MAX_READ_BYTES {
-        let why = format!("it has more than {} MB", MAX_READ_BYTES >> 20);
-        return Err(FileError::cannot_read(path, why));
-    }
-    Ok(text)
+    decode_text(&bytes).map_err(|why| FileError(format!("{} {why}", path.display())))
 }
 
 /// Reads JSON from `path`, stopping at the first error.
 ///
 /// # Errors
-/// If the file cannot be read or parsed. The message says that it is not `what`.
+/// If the file cannot be read, exceeds the limits of [`BoundedReader::json`], or is not `what`.
 pub fn read_json<T: DeserializeOwned>(path: &Path, what: &str) -> Result<T, FileError> {
     let file = open_file(path)?;
-    serde_json::from_reader(BufReader::new(file.take(MAX_READ_BYTES))).map_err(|error| {
+    serde_json::from_reader(BufReader::new(BoundedReader::json(file))).map_err(|error| {
         if error.is_io() {
-            FileError::cannot_read(path, error)
+            FileError::cannot_read(path, std::io::Error::from(error))
         } else {
             let (line, column) = (error.line(), error.column());
             let why = reword_serde_error(&error.to_string());

@@ -1,0 +1,126 @@
+//! Limits on input, so that no file can exhaust memory.
+//!
+//! Size alone is not enough for JSON: `0,` takes two bytes in a file and 32 in memory, and an object
+//! can take 600.
+
+use std::io::{self, Read};
+
+/// The size limit of an input, in bytes.
+const MAX_BYTES: usize = 256 << 20;
+/// The limit on JSON values. A comparison's checkpoint of the greatest size has fewer.
+const MAX_VALUES: usize = 20_000_000;
+/// The limit on JSON objects. A session has three for each request.
+const MAX_OBJECTS: usize = 4_000_000;
+
+/// A reader that fails as soon as its input exceeds a limit.
+#[derive(Debug)]
+pub struct BoundedReader<R> {
+    inner: R,
+    bytes: usize,
+    /// `None` if the input is not JSON.
+    json: Option<JsonCounts>,
+}
+
+impl<R: Read> BoundedReader<R> {
+    /// Limits the size of `inner`.
+    pub(super) fn text(inner: R) -> BoundedReader<R> {
+        BoundedReader {
+            inner,
+            bytes: 0,
+            json: None,
+        }
+    }
+
+    /// Limits the size of `inner`, and the number of its JSON values and objects.
+    pub fn json(inner: R) -> BoundedReader<R> {
+        BoundedReader {
+            json: Some(JsonCounts::default()),
+            ..BoundedReader::text(inner)
+        }
+    }
+}
+
+impl<R: Read> Read for BoundedReader<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.inner.read(buffer)?;
+        self.bytes += length;
+        if self.bytes > MAX_BYTES {
+            let why = format!("it is larger than {} MiB", MAX_BYTES >> 20);
+            return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
+        }
+        if let Some(counts) = &mut self.json {
+            counts.add(&buffer[..length])?;
+        }
+        Ok(length)
+    }
+}
+
+/// The tokens of a JSON text so far. The text is not validated.
+#[derive(Debug, Default)]
+struct JsonCounts {
+    /// The places where a nested value can begin.
+    values: usize,
+    objects: usize,
+    in_string: bool,
+    is_escaped: bool,
+}
+
+impl JsonCounts {
+    fn add(&mut self, bytes: &[u8]) -> io::Result<()> {
+        for byte in bytes {
+            match byte {
+                _ if self.is_escaped => self.is_escaped = false,
+                b'"' => self.in_string = !self.in_string,
+                _ if self.in_string => self.is_escaped = *byte == b'\\',
+                b',' | b'[' => self.values += 1,
+                b'{' => (self.values, self.objects) = (self.values + 1, self.objects + 1),
+                _ => {}
+            }
+        }
+        for (count, most, what) in [
+            (self.values, MAX_VALUES, "values"),
+            (self.objects, MAX_OBJECTS, "objects"),
+        ] {
+            if count > most {
+                let why = format!("it has more than {} million JSON {what}", most / 1_000_000);
+                return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn strings_hide_their_punctuation_across_chunks() {
+        let mut counts = JsonCounts::default();
+        for byte in br#"{"a\",{": [1, "\\", {"[": 2}]}"#.chunks(1) {
+            counts.add(byte).unwrap();
+        }
+        assert_eq!((counts.values, counts.objects), (5, 2));
+    }
+
+    #[test]
+    fn an_endless_input_is_refused_at_the_first_limit() {
+        for (byte, why) in [
+            (b' ', "it is larger than 256 MiB"),
+            (b',', "it has more than 20 million JSON values"),
+            (b'{', "it has more than 4 million JSON objects"),
+        ] {
+            let mut reader = BoundedReader {
+                inner: io::repeat(byte),
+                bytes: MAX_BYTES - 100_000,
+                json: Some(JsonCounts {
+                    values: MAX_VALUES - 50_000,
+                    objects: MAX_OBJECTS - 10_000,
+                    ..JsonCounts::default()
+                }),
+            };
+            let error = io::copy(&mut reader, &mut io::sink()).unwrap_err();
+            assert_eq!(error.to_string(), why);
+        }
+    }
+}
