@@ -178,7 +178,7 @@ fn read(json: &str) -> Result<ScenarioFile, FieldError> {
 }
 
 /// Fields that are lists.
-const LISTS: [&str; 20] = [
+const LISTS: &[&str] = &[
     "behaviours",
     "between",
     "clients",
@@ -199,6 +199,7 @@ const LISTS: [&str; 20] = [
     "start",
     "timeline",
     "to",
+    "trouble",
 ];
 
 /// Returns the path of a list that stands where an object belongs. serde would accept it as the

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod mistakes;
+mod policies;
 mod spellings;
 mod texts;
 

@@ -1,0 +1,26 @@
+//! Every field of a client policy can be set in a scenario.
+
+use super::*;
+use rebound_client::{PRESETS, Policy};
+
+/// Writes out every field of each preset, as changes to a neutral one.
+#[test]
+fn every_policy_field_can_be_set() {
+    for preset in PRESETS {
+        let expected: Policy = preset.policy();
+        let mut written = serde_json::to_value(&expected).expect("JSON");
+        let mut document = base();
+        written["preset"] = json!("warm");
+        if expected.cluster.is_some() {
+            written["preset"] = json!("warm-cluster");
+            document["cluster"] = json!({});
+            document["nodes"] = json!([{"name": "a"}, {"name": "b"}, {"name": "c"}]);
+        } else if expected.sentinel.is_some() {
+            document["sentinel"] = json!({});
+        }
+        document["clients"][0]["policy"] = written;
+        let plan =
+            parse_value(&document).unwrap_or_else(|error| panic!("{}: {error}", preset.name));
+        assert_eq!(plan.groups[0].policy, expected, "{}", preset.name);
+    }
+}
