@@ -425,7 +425,7 @@ fn policies_cite_the_source_of_each_parameter() {
     let line = detail.lines().find(|line| line.contains(" dial_timeout "));
     let line = line.expect("is listed");
     assert!(
-        line.ends_with("10s  (lib/redis/RedisOptions.ts:287)"),
+        line.ends_with("10s  (built/redis/RedisOptions.js:9)"),
         "{line}"
     );
     let unknown = lab.run(&["policies", "ioredi"]);

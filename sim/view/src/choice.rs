@@ -42,6 +42,7 @@ pub fn describe_choice(name: &ChoiceName, answer: ChoiceValue) -> String {
         "probe-wait" => format!("{subject} waits {answer} before it looks for a primary again"),
         "refresh-wait" => format!("{subject} waits {answer} before it asks for the slots again"),
         "refresh-at" => format!("{subject} asks node number {answer} for the slots"),
+        "retry-at" => format!("{subject} retries at node number {answer}"),
         "happens" => format!("the fault {subject} happens"),
         "begins" => format!("the fault {subject} starts at {answer}"),
         "lasts" => format!("the fault {subject} lasts {answer}"),

@@ -5,9 +5,7 @@ use super::generate::{CommandRequests, GeneratedCommand, generate, inner_command
 use super::in_flight::{CommandResult, InFlightCommand};
 use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
-use crate::policy::{
-    DisconnectAction, PipelineRetry, RedirectAction, RefreshTrigger, TimeoutAction,
-};
+use crate::policy::{PipelineRetry, RedirectAction, RefreshTrigger, TimeoutAction};
 use crate::spec::ClientSpec;
 use crate::tables::batches::{AfterBackoffAction, BatchState};
 use crate::tables::pool::ConnectionPurpose;
@@ -244,8 +242,12 @@ impl Client {
     ) {
         match next {
             AfterBackoffAction::Follow(to) => self.follow(spec, ctx, batch, to),
+            AfterBackoffAction::TimeOut => {
+                self.clear_results(batch);
+                self.fail(ctx, batch, CommandOutcome::TimedOut);
+            }
             AfterBackoffAction::Resend => self.resend(spec, ctx, batch),
-            AfterBackoffAction::Retry | AfterBackoffAction::Dial => self.dispatch(spec, ctx, batch),
+            AfterBackoffAction::Retry | AfterBackoffAction::Dial => self.retry(spec, ctx, batch),
         }
     }
 
@@ -330,80 +332,5 @@ impl Client {
             }
         }
         self.batches.update_earliest();
-    }
-
-    /// Retries or fails a batch whose connection attempt has failed.
-    pub(super) fn on_unreachable(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
-        let policy = &spec.policy;
-        let entry = self.batches.at(batch);
-        entry.state = BatchState::Idle;
-        entry.redirected = false;
-        entry.asking = false;
-        entry.dial_failures += 1;
-        let failures = entry.dial_failures;
-        if policy.dial_attempts.is_some_and(|most| failures >= most) {
-            self.fail(ctx, batch, CommandOutcome::Unreachable);
-            return;
-        }
-        let backoff = match (policy.on_disconnect, policy.sentinel) {
-            // A Sentinel may keep naming a dead node, so every search would succeed. Count failed
-            // dials instead.
-            (DisconnectAction::Rediscover { attempts, backoff }, Some(_)) => {
-                if failures >= attempts {
-                    self.fail(ctx, batch, CommandOutcome::Unreachable);
-                    return;
-                }
-                backoff
-            }
-            (DisconnectAction::Redial | DisconnectAction::Rediscover { .. }, _) => {
-                if self.try_rediscover(spec, ctx, batch, CommandOutcome::Unreachable) {
-                    return;
-                }
-                policy.dial_backoff
-            }
-        };
-        let wait = backoff.wait(failures - 1, "dial-wait", ctx);
-        let unsent_deadline = policy.unsent_deadline(self.batches.at(batch).issued_at);
-        let wait = wait.min(unsent_deadline.since(ctx.now));
-        self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Dial);
-    }
-
-    /// Resends or fails a batch whose connection closed before all replies arrived.
-    pub(super) fn on_interrupted(
-        &mut self,
-        spec: &ClientSpec,
-        ctx: &mut Context<'_>,
-        batch: u16,
-        cause: CommandOutcome,
-    ) {
-        let entry = self.batches.at(batch);
-        entry.deadline = Time::NEVER;
-        if entry.each && !entry.transaction {
-            entry.first += entry.received as usize;
-        }
-        let most = spec.policy.timeout_resends;
-        if most.is_none_or(|most| entry.resends < most) {
-            let wait = spec
-                .policy
-                .resend_delay
-                .wait(entry.resends, "resend-wait", ctx);
-            entry.resends = entry.resends.saturating_add(1);
-            entry.cause = cause;
-            self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Resend);
-        } else {
-            self.fail(ctx, batch, cause);
-        }
-    }
-
-    /// Resends an interrupted batch, after a search for the primary if the policy asks for one.
-    pub(super) fn resend(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
-        let entry = self.batches.at(batch);
-        let (cause, class, addr) = (entry.cause, entry.class, entry.addr);
-        if spec.policy.sentinel.is_some_and(|policy| policy.redial) {
-            self.connection_to(spec, ctx, class, addr);
-        }
-        if !self.try_rediscover(spec, ctx, batch, cause) {
-            self.dispatch(spec, ctx, batch);
-        }
     }
 }

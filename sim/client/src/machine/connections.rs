@@ -124,6 +124,8 @@ impl Client {
         let conn = self.conns.at(slot);
         conn.state = ConnState::Ready;
         conn.deadline = Time::NEVER;
+        let addr = conn.addr;
+        self.end_outage(addr);
         if self.moving.is_some_and(|moving| moving.slot == slot) {
             self.complete_move(spec, ctx);
         }
@@ -180,6 +182,8 @@ impl Client {
         let mut waiting = self.take_waiting(slot);
         let probing = self.conns.at(slot).probe;
         let asks_topology = self.conns.at(slot).asks_topology;
+        let addr = self.conns.at(slot).addr;
+        self.record_failed_dial(spec, ctx, addr);
         self.free_connection(spec, ctx, slot);
         if self.topology.is_some() {
             self.on_topology_conn_lost(spec, ctx, slot, asks_topology, RefreshTrigger::Unreachable);
@@ -260,6 +264,7 @@ impl Client {
 
     /// Abandons the connections to a former primary.
     pub(super) fn abandon_node(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, addr: Addr) {
+        self.end_outage(addr);
         // Until a search finds another primary, a displaced command dials `addr` again. Closing
         // that new connection too would displace the command again, forever.
         let existing = self.conns.dialled();

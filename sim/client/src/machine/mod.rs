@@ -13,6 +13,7 @@ mod generate;
 mod in_flight;
 mod prefetch;
 mod replies;
+mod retries;
 mod routing;
 mod sentinels;
 mod subscriptions;
@@ -27,6 +28,7 @@ use self::discovery::PrimaryProbe;
 use self::fast_path::ClientFastPath;
 use self::in_flight::InFlightCommand;
 use self::replies::PendingPrimarySwitch;
+use self::retries::NodeOutage;
 use self::sentinels::SentinelDiscovery;
 use self::subscriptions::Subscription;
 use self::topology::TopologyState;
@@ -97,6 +99,7 @@ pub struct Client {
     batches: BatchTable,
     command_index: CommandIndex,
     conns: ConnPool,
+    outages: Vec<NodeOutage>,
     moving: Option<PendingPrimarySwitch>,
     probe: PrimaryProbe,
     sentinels: SentinelDiscovery,
@@ -159,7 +162,7 @@ pub enum WaitReason {
     },
     /// The end of a search for the primary.
     Primary,
-    /// The first slot map.
+    /// A slot map.
     Topology,
 }
 
@@ -212,6 +215,7 @@ impl Client {
             batches: BatchTable::default(),
             command_index: CommandIndex::default(),
             conns: ConnPool::default(),
+            outages: Vec::new(),
             moving: None,
             probe: PrimaryProbe::default(),
             sentinels: SentinelDiscovery::default(),
@@ -242,6 +246,7 @@ impl Client {
             batches,
             command_index,
             conns,
+            outages,
             moving,
             probe,
             sentinels,
@@ -265,6 +270,7 @@ impl Client {
         batches.clear();
         command_index.clear();
         conns.clear();
+        outages.clear();
         *moving = None;
         *probe = PrimaryProbe::default();
         *sentinels = SentinelDiscovery::default();
@@ -300,7 +306,10 @@ impl Client {
             Input::Connected(slot) => self.on_connected(spec, ctx, slot.0),
             Input::ConnectFailed(slot, _) => self.on_dial_failed(spec, ctx, slot.0),
             Input::Reply(slot, tag, reply) => self.on_reply(spec, ctx, slot.0, tag, reply),
-            Input::Closed(slot, _) => self.on_connection_lost(spec, ctx, slot.0, None),
+            Input::Closed(slot, _) => {
+                self.record_close(spec, ctx, slot.0);
+                self.on_connection_lost(spec, ctx, slot.0, None);
+            }
             Input::Drain => self.drain(),
         }
         self.finish_input(spec, ctx);
@@ -514,9 +523,9 @@ impl Client {
             },
             BatchState::Sleeping(AfterBackoffAction::Follow(to)) => WaitReason::Redirect { to, at },
             BatchState::Sleeping(AfterBackoffAction::Retry) => WaitReason::Retry { to, at },
-            BatchState::Sleeping(AfterBackoffAction::Dial | AfterBackoffAction::Resend) => {
-                WaitReason::Redial { to, at }
-            }
+            BatchState::Sleeping(
+                AfterBackoffAction::Dial | AfterBackoffAction::Resend | AfterBackoffAction::TimeOut,
+            ) => WaitReason::Redial { to, at },
             BatchState::Parked(BatchWaitReason::Move) => {
                 WaitReason::Connection(self.moving.map_or(to, |moving| moving.to))
             }

@@ -4,6 +4,7 @@ use super::Client;
 use super::epochs::node_of;
 use super::generate::CommandRequests;
 use super::in_flight::CommandResult;
+use super::retries::next_retry;
 use super::subscriptions::Subscription;
 use crate::event::{ClientEvent, CommandOutcome, ReadResult};
 use crate::interface::{Context, Effect};
@@ -332,33 +333,37 @@ impl Client {
         source: ReplyConnection,
     ) {
         let late = self.is_past_deadline(spec, ctx.now, batch);
+        let is_retried = self.is_retried(spec, batch);
         let entry = self.batches.at(batch);
         entry.cause = CommandOutcome::Error(kind);
         let tries = entry.error_retries;
-        entry.error_retries += 1;
-        match action_on(spec, kind) {
-            ErrorAction::Retry { attempts, backoff } if tries < attempts && !late => {
-                let wait = backoff.wait(tries, "error-wait", ctx);
-                self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
+        let retry = next_retry(&spec.policy, entry, tries).filter(|_| is_retried && !late);
+        entry.error_retries = tries.saturating_add(1);
+        match (action_on(spec, kind), retry) {
+            (ErrorAction::Retry { attempts, backoff }, Some(retry)) if tries < attempts => {
+                let wait = backoff.wait(retry, "error-wait", ctx);
+                self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             }
-            ErrorAction::Reconnect { attempts, backoff } if tries < attempts && !late => {
-                let wait = backoff.wait(tries, "error-wait", ctx);
+            (ErrorAction::Reconnect { attempts, backoff }, Some(retry)) if tries < attempts => {
+                let wait = backoff.wait(retry, "error-wait", ctx);
                 self.replace_connection(spec, ctx, source);
-                self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
+                self.doubt_primary(spec, source.addr);
+                self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             }
-            ErrorAction::Rediscover { attempts, backoff } if tries < attempts && !late => {
+            (ErrorAction::Rediscover { attempts, backoff }, _) if tries < attempts && !late => {
                 self.batches.park(batch, BatchWaitReason::Primary);
                 self.start_search(spec, ctx, attempts, backoff);
             }
-            ErrorAction::Leave => {
+            // The connection is replaced even if the command has no retry left.
+            (ErrorAction::Leave | ErrorAction::Reconnect { .. }, _) => {
                 self.replace_connection(spec, ctx, source);
                 self.doubt_primary(spec, source.addr);
                 self.fail(ctx, batch, CommandOutcome::Error(kind));
             }
-            ErrorAction::Surface
-            | ErrorAction::Retry { .. }
-            | ErrorAction::Reconnect { .. }
-            | ErrorAction::Rediscover { .. } => {
+            (
+                ErrorAction::Surface | ErrorAction::Retry { .. } | ErrorAction::Rediscover { .. },
+                _,
+            ) => {
                 self.fail(ctx, batch, CommandOutcome::Error(kind));
             }
         }
@@ -421,7 +426,11 @@ impl Client {
             Some(most) if entry.transaction => Some(most),
             Some(_) | None => policy.max_redirects,
         };
-        if late || most.is_some_and(|most| follow >= most) {
+        let is_spent = policy
+            .retry_budget
+            .is_some_and(|budget| budget.counts_redirects)
+            && next_retry(policy, entry, follow).is_none();
+        if late || is_spent || most.is_some_and(|most| follow >= most) {
             self.fail(ctx, batch, CommandOutcome::Redirect);
             // The pool is renewed before the attempts are counted.
             if policy.reach == RedirectConnection::NewPool && !stale {
@@ -574,7 +583,7 @@ impl Client {
         let mut left = self.batches.all();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::Move) {
             if batch == moving.leader {
-                self.on_unreachable(spec, ctx, batch);
+                self.retry_dial(spec, ctx, batch);
             } else {
                 self.dispatch(spec, ctx, batch);
             }

@@ -10,7 +10,7 @@ use crate::policy::{
 use crate::spec::ClientSpec;
 use crate::tables::batches::{BatchState, BatchWaitReason};
 use crate::tables::pool::ConnState;
-use rebound_engine::{Duration, Time};
+use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_server::valkey::{Addr, CommandKind, ErrorKind, HashSlot, Redirect, RedirectKind};
 
 /// Returns true for a cluster client that keeps no slot map.
@@ -22,6 +22,15 @@ pub(super) fn has_no_map(spec: &ClientSpec) -> bool {
 /// Returns true if commands have no address of their own. Sentinel clients are never redirected.
 fn sends_all_to_primary(spec: &ClientSpec) -> bool {
     spec.policy.scope == RedirectScope::Client || spec.policy.sentinel.is_some()
+}
+
+/// Chooses one of `count` targets for a retry.
+fn draw_retry_target(ctx: &mut Context<'_>, count: u32) -> u32 {
+    if count <= 1 {
+        return 0;
+    }
+    let stream = ctx.policy_stream;
+    (ctx.chooser).one_of(stream, "retry-at", u64::from(count), DefaultChoice::InTurn) as u32
 }
 
 /// The properties of a command that determine its route.
@@ -58,6 +67,9 @@ impl Client {
         let entry = self.batches.at(batch);
         if sends_all_to_primary(spec) {
             entry.addr = primary;
+        }
+        if self.wait_out_outage(spec, ctx, batch) {
+            return;
         }
         if self.needs_discovery(spec) {
             return self.discover_primary(spec, ctx, batch);
@@ -134,6 +146,21 @@ impl Client {
             }
         });
         known.unwrap_or_else(|| slots.nth(number % slots.count()))
+    }
+
+    /// Returns the primary of a random range of slots, if the client has a slot map.
+    pub(super) fn random_primary(&self, ctx: &mut Context<'_>) -> Option<Addr> {
+        let slots = &self.topology.as_ref()?.slots;
+        let ranges = slots.ranges(ctx.topologies);
+        let drawn = draw_retry_target(ctx, ranges.len() as u32);
+        slots.owner(ranges.get(drawn as usize)?.first, ctx.topologies)
+    }
+
+    /// Returns a random known node other than `failed`, unless that is the only one.
+    pub(super) fn random_other_node(&self, ctx: &mut Context<'_>, failed: Addr) -> Option<Addr> {
+        let slots = &self.topology.as_ref()?.slots;
+        let steps = draw_retry_target(ctx, slots.count() - 1);
+        Some((0..=steps).fold(failed, |addr, _| slots.after(addr)))
     }
 
     /// Splits off and dispatches the commands of a pipeline that do not go to `addr`.

@@ -144,7 +144,14 @@ impl Client {
     /// before every reconnect.
     pub(super) fn doubt_primary(&mut self, spec: &ClientSpec, addr: Addr) {
         let asks = (spec.policy.sentinel.as_ref()).is_some_and(|policy| policy.each_connection);
-        if asks && addr == self.primary && self.sentinels.confidence == PrimaryConfidence::Trusted {
+        if asks {
+            self.distrust_primary(addr);
+        }
+    }
+
+    /// Makes the next command that has no connection query a Sentinel, if `addr` is the primary.
+    pub(super) fn distrust_primary(&mut self, addr: Addr) {
+        if addr == self.primary && self.sentinels.confidence == PrimaryConfidence::Trusted {
             self.sentinels.confidence = PrimaryConfidence::Doubted;
         }
     }
@@ -229,12 +236,17 @@ impl Client {
         if searched {
             self.finish_search(spec, ctx, true);
         }
-        if old != self.primary && spec.policy.sentinel.is_some() {
+        // A client that starts at a Sentinel has no former primary, and keeps its subscription.
+        if old != self.primary && spec.policy.sentinel.is_some() && !spec.is_sentinel(old) {
             self.abandon_node(spec, ctx, old);
             // Batches that were backing off from the old primary can proceed immediately.
             for batch in 0..self.batches.table.len() {
-                if self.batches.table[batch].state == BatchState::Sleeping(AfterBackoffAction::Dial)
+                let entry = &mut self.batches.table[batch];
+                if let BatchState::Sleeping(
+                    next @ (AfterBackoffAction::Dial | AfterBackoffAction::TimeOut),
+                ) = &mut entry.state
                 {
+                    *next = AfterBackoffAction::Dial;
                     self.batches.set_deadline(batch as u16, ctx.now);
                 }
             }

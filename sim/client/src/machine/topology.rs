@@ -8,7 +8,7 @@ use crate::spec::ClientSpec;
 use crate::tables::batches::BatchWaitReason;
 use crate::tables::pool::{ConnState, ConnectionPurpose};
 use crate::tables::slot_cache::SlotCache;
-use rebound_engine::{DefaultChoice, Time};
+use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_server::valkey::{Addr, Command, Reply};
 
 /// The progress of a refresh.
@@ -73,7 +73,8 @@ impl TopologyState {
     }
 
     /// Counts an event, and returns true if it calls for an immediate refresh.
-    fn should_refresh(&mut self, refresh: RefreshPolicy, now: Time) -> bool {
+    fn should_refresh(&mut self, refresh: RefreshPolicy, ctx: &mut Context<'_>) -> bool {
+        let now = ctx.now;
         match refresh {
             RefreshPolicy::Never => false,
             RefreshPolicy::AtOnce => true,
@@ -82,6 +83,14 @@ impl TopologyState {
             }
             RefreshPolicy::After(wait) => {
                 self.due = self.due.min(now + wait);
+                false
+            }
+            RefreshPolicy::Within(longest) => {
+                if self.query == TopologyRefreshState::None && self.due > now + longest {
+                    let stream = ctx.policy_stream;
+                    self.due = now
+                        + (ctx.chooser).between(stream, "refresh-wait", Duration::ZERO, longest);
+                }
                 false
             }
             RefreshPolicy::EveryNth(n) => {
@@ -163,14 +172,18 @@ impl Client {
         let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
             return;
         };
-        if topology.should_refresh(refresh, ctx.now) && topology.query == TopologyRefreshState::None
-        {
+        if topology.should_refresh(refresh, ctx) && topology.query == TopologyRefreshState::None {
             let target = match policy.ask {
                 RefreshTarget::Any => None,
                 RefreshTarget::Redirector => redirector,
             };
             self.start_refresh(spec, ctx, target);
         }
+    }
+
+    /// Starts a refresh unless one is running.
+    pub(super) fn ensure_refresh(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        self.refresh(spec, ctx, RefreshPolicy::AtOnce, None);
     }
 
     /// Applies `on_trouble` if the policy lists `trigger` as a trigger.
@@ -274,6 +287,11 @@ impl Client {
         if first && spec.policy.warm_up {
             self.warm_up(spec, ctx);
         }
+        self.dispatch_after_refresh(spec, ctx);
+    }
+
+    /// Dispatches the batches that have waited for a refresh.
+    fn dispatch_after_refresh(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         let mut left = self.batches.all();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::SlotMap) {
             self.dispatch(spec, ctx, batch);
@@ -314,7 +332,7 @@ impl Client {
         if topology.slots.is_filled() || (self.draining && self.open == 0) {
             // Every node has failed: keep the old map.
             topology.finish(spec, ctx.now, self.draining);
-            return;
+            return self.dispatch_after_refresh(spec, ctx);
         }
         topology.tried = 0;
         let wait = (spec.policy.dial_backoff).wait(topology.rounds, "refresh-wait", ctx);

@@ -25,6 +25,9 @@ pub struct Backoff {
     /// The largest random addition to the bound; `null` makes the whole wait random.
     #[serde(default)]
     pub jitter: Option<Duration>,
+    /// A wait that is drawn longer than this is shortened to it; `null` for no limit.
+    #[serde(default)]
+    pub cap: Option<Duration>,
 }
 
 impl Backoff {
@@ -35,6 +38,7 @@ impl Backoff {
         base: Duration::ZERO,
         factor: 1,
         jitter: None,
+        cap: None,
     };
 
     /// The bounce guard's backoff, with TiKV's numbers: min(500, 2·2^k) ms with jitter
@@ -45,6 +49,7 @@ impl Backoff {
         base: Duration::millis(2),
         factor: 2,
         jitter: None,
+        cap: None,
     };
 
     /// Returns a backoff that always waits for `wait`.
@@ -55,6 +60,16 @@ impl Backoff {
             base: wait,
             factor: 1,
             jitter: None,
+            cap: None,
+        }
+    }
+
+    /// Returns a backoff that grows by exactly `step` up to `high`.
+    pub(crate) const fn linear(step: Duration, high: Duration) -> Backoff {
+        Backoff {
+            factor: 0,
+            jitter: Some(Duration::ZERO),
+            ..Backoff::exponential(step, high)
         }
     }
 
@@ -66,6 +81,16 @@ impl Backoff {
             base,
             factor: 2,
             jitter: None,
+            cap: None,
+        }
+    }
+
+    /// Returns a backoff with full jitter whose bound doubles from `base`, and whose draws are cut
+    /// to `cap`. Unlike those of [`exponential`](Self::exponential), late waits are nearly all `cap`.
+    pub(crate) const fn capped(base: Duration, cap: Duration) -> Backoff {
+        Backoff {
+            cap: Some(cap),
+            ..Backoff::exponential(base, Duration::secs(60))
         }
     }
 
@@ -85,6 +110,18 @@ impl Backoff {
     /// Returns the shortest and the longest wait before attempt `k`.
     #[inline]
     pub fn bounds(&self, k: u32) -> (Duration, Duration) {
+        let (shortest, longest) = self.draw_range(k);
+        (self.apply_cap(shortest), self.apply_cap(longest))
+    }
+
+    #[inline]
+    fn apply_cap(&self, wait: Duration) -> Duration {
+        self.cap.map_or(wait, |cap| wait.min(cap))
+    }
+
+    /// Returns the range from which the wait before attempt `k` is drawn.
+    #[inline]
+    fn draw_range(&self, k: u32) -> (Duration, Duration) {
         let grown = self.bound(k);
         match self.jitter {
             None => (self.low, grown),
@@ -96,11 +133,11 @@ impl Backoff {
     /// differ.
     #[inline]
     pub fn wait(&self, k: u32, topic: &'static str, ctx: &mut Context<'_>) -> Duration {
-        let (shortest, longest) = self.bounds(k);
+        let (shortest, longest) = self.draw_range(k);
         if shortest == longest {
-            return shortest;
+            return self.apply_cap(shortest);
         }
-        (ctx.chooser).between(ctx.policy_stream, topic, shortest, longest)
+        self.apply_cap((ctx.chooser).between(ctx.policy_stream, topic, shortest, longest))
     }
 }
 

@@ -45,6 +45,26 @@ pub struct ClusterPolicy {
     pub on_tryagain: ErrorAction,
     /// The response to `-CLUSTERDOWN`: surface or retry.
     pub on_clusterdown: ErrorAction,
+    /// The node at which a command is retried after a connection failure or an error reply.
+    #[serde(default)]
+    pub retry_at: RetryTarget,
+}
+
+/// The node at which a cluster client retries a command.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum RetryTarget {
+    /// The owner of its slot, according to the client's slot map.
+    #[default]
+    Owner,
+    /// The owner of its slot, after the command has waited for a refresh of the slot map.
+    /// `-TRYAGAIN` causes no refresh.
+    RefreshedOwner,
+    /// A random primary, which answers `MOVED` if it does not own the command's slot.
+    AnyPrimary,
+    /// Like `any-primary`, but a random known node other than the one that failed.
+    OtherNode,
 }
 
 /// An event that suggests the cluster's topology has changed.
@@ -105,6 +125,9 @@ pub enum RefreshPolicy {
     EveryNth(u32),
     /// Refreshes after this delay, unless a new slot map has arrived by then.
     After(Duration),
+    /// Like `after`, with a uniformly random delay up to this long. Further events do not shorten
+    /// the delay.
+    Within(Duration),
 }
 
 /// The node that is queried for the slot map.

@@ -3,6 +3,7 @@
 mod backoff;
 mod cluster;
 mod keepalive;
+mod retry;
 mod sentinel;
 
 use schemars::{JsonSchema, Schema};
@@ -12,9 +13,10 @@ pub use self::backoff::Backoff;
 pub(crate) use self::cluster::default_triggers;
 pub use self::cluster::{
     ClusterPolicy, InitialTargetNode, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger,
-    SelfRedirectAction,
+    RetryTarget, SelfRedirectAction,
 };
 pub use self::keepalive::KeepalivePolicy;
+pub use self::retry::{DialSchedule, RetriedCommands, RetryBudget};
 pub use self::sentinel::{DiscoveryMethod, SentinelOrder, SentinelPolicy};
 use rebound_engine::{Duration, Time};
 
@@ -83,6 +85,19 @@ pub struct Policy {
     /// Failed connection attempts for one command before the error reaches the application;
     /// `null` for no limit.
     pub dial_attempts: Option<u32>,
+    /// The owner of `dial_backoff`: each command, or each node.
+    #[serde(default)]
+    pub dial_schedule: DialSchedule,
+    /// If false, the library does not watch idle connections, so the next command on a closed one
+    /// is interrupted.
+    #[serde(default = "yes")]
+    pub notices_close: bool,
+    /// The commands that are retried after a connection failure or an error reply.
+    #[serde(default)]
+    pub retry_commands: RetriedCommands,
+    /// One limit for all kinds of retries of a command; `null` for none.
+    #[serde(default)]
+    pub retry_budget: Option<RetryBudget>,
     /// The timeout of a reply; `null` for no limit.
     pub command_timeout: Option<Duration>,
     /// The response to a reply timeout.

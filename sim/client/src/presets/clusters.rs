@@ -2,13 +2,15 @@
 //! [`neutral`].
 
 use super::ClientLibraryPreset;
-use super::neutral::{retry, warm};
-use super::redirecting::{self, SLOW_BACKOFF};
-use super::standalone::{FRED_WAIT, doubling, node_redis};
+use super::neutral::{retries, retries_and_redirects, retry, warm};
+use super::redirecting::{self, SLOW_BACKOFF, VALKEY_GO_RETRY};
+use super::standalone::{self, FRED_WAIT};
 use crate::policy::default_triggers;
 use crate::policy::{
-    Backoff, ClusterPolicy, ErrorAction, InitialTargetNode, Policy, QueryConnection, ReadFrom,
-    RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction, TimeoutAction,
+    Backoff, ClusterPolicy, DialSchedule, ErrorAction, InitialTargetNode, KeepalivePolicy,
+    PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction, RedirectConnection,
+    RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger, RetryTarget, SelfRedirectAction,
+    TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -28,18 +30,21 @@ pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go-cluster",
     aliases: &["rueidis-cluster"],
     id: "C1",
-    represents: "valkey-go's cluster client: follows without limit; its slot map is refreshed at \
-                 most once a second",
-    source: "valkey-io/valkey-go 016fdfe: cluster.go (redirectOrNew, lazyRefresh, shouldRefreshRetry); 57e4802: retry.go:11-27, valkey.go:55, 313-317, 512-513",
+    represents: "valkey-go's cluster client: follows without limit and retries only reads; a \
+                 redirect or failure refreshes its slot map within a second",
+    source: "valkey-io/valkey-go v1.0.76; redis/rueidis v1.0.76",
     release: Some("valkey-go 1.0.76"),
     read: &[
-        "cluster.go:1522-1540: redirect cluster.on_moved cluster.on_ask cluster.on_trouble",
-        "cluster.go:1522-1540: cluster.trouble",
+        "cluster.go:612-662: redirect max_redirects retry_commands dial_attempts timeout_resends",
+        "cluster.go:1522-1540: cluster.trouble on_readonly on_transient on_loading on_masterdown",
+        "cluster.go:1522-1540: on_noreplicas cluster.on_tryagain cluster.on_clusterdown",
+        "cluster.go:156-198: cluster.on_moved cluster.on_ask cluster.on_trouble",
         "cluster.go:567-599: cluster.moved_corrects cluster.own_address linger",
-        "retry.go:11-27: dial_backoff",
+        "retry.go:11-27: dial_backoff resend_delay",
         "valkey.go:55: dial_timeout",
-        "valkey.go:313-317: max_redirects",
         "valkey.go:512-513: command_timeout",
+        "pipe.go:1375-1404: on_timeout notices_close",
+        "valkey.go:509-510: keepalive",
     ],
     build: valkey_go,
 };
@@ -50,16 +55,18 @@ pub(super) const JEDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     id: "C2",
     represents: "JedisCluster: five attempts within 10 s; each MOVED refreshes the slot map from \
                  the node that sent it",
-    source: "redis/jedis 0c6ed23: ClusterCommandExecutor; 9bcb5c6: JedisCluster:37-42",
-    release: Some("jedis 8.0.0-beta1, commit 9bcb5c6"),
+    source: "redis/jedis v7.5.3; valkey-io/valkey-java v5.3.0",
+    release: Some("jedis 7.5.3"),
     read: &[
-        "ClusterCommandExecutor.java:235-367: redirect max_redirects redirect_deadline",
-        "ClusterCommandExecutor.java:235-367: redirect_delay dial_backoff dial_attempts",
-        "ClusterCommandExecutor.java:235-367: timeout_resends on_readonly on_transient",
-        "ClusterCommandExecutor.java:235-367: on_loading on_masterdown on_noreplicas",
-        "ClusterCommandExecutor.java:235-367: cluster.moved_corrects cluster.on_moved",
-        "ClusterCommandExecutor.java:235-367: cluster.on_ask cluster.on_trouble cluster.ask",
-        "ClusterCommandExecutor.java:235-367: cluster.on_tryagain cluster.on_clusterdown",
+        "ClusterCommandExecutor.java:97-158: redirect max_redirects redirect_deadline",
+        "ClusterCommandExecutor.java:97-158: redirect_delay retry_budget dial_attempts",
+        "ClusterCommandExecutor.java:97-158: timeout_resends notices_close on_readonly",
+        "ClusterCommandExecutor.java:97-158: on_transient on_loading on_masterdown on_noreplicas",
+        "ClusterCommandExecutor.java:97-158: cluster.moved_corrects cluster.on_moved",
+        "ClusterCommandExecutor.java:97-158: cluster.on_ask cluster.on_tryagain",
+        "ClusterCommandExecutor.java:97-158: cluster.on_clusterdown",
+        "ClusterCommandExecutor.java:178-217: dial_backoff cluster.on_trouble cluster.retry_at",
+        "JedisClusterInfoCache.java:192-237: cluster.ask",
         "JedisCluster.java:37-42: dial_timeout command_timeout",
     ],
     build: jedis,
@@ -77,6 +84,7 @@ pub(super) const LETTUCE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "ClusterClientOptions.java:48: max_redirects",
         "SocketOptions.java:37: dial_timeout",
         "Delay.java:44-50: dial_backoff",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
         "RedisURI.java:225: command_timeout unsent_timeout",
         "CommandExpiryWriter.java:187-207: on_timeout",
         "DefaultEndpoint.java:146: timeout_resends",
@@ -94,20 +102,22 @@ pub(super) const LETTUCE_6_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-6-cluster",
     aliases: &[],
     id: "C3",
-    represents: "lettuce's cluster client up to 6, with its defaults: five redirects, and a slot \
-                 map that is never refreshed",
-    source: "redis/lettuce b0bcdd8: ClusterClientOptions:48, ClusterCommand:33-50; ClusterDistributionChannelWriter, ClusterTopologyRefreshScheduler",
-    release: Some("lettuce 6"),
+    represents: "lettuce 6's cluster client, with its defaults: five redirects, and a slot map \
+                 that is never refreshed",
+    source: "redis/lettuce 6.8.1.RELEASE",
+    release: Some("lettuce 6.8.1"),
     read: &[
         "ClusterClientOptions.java:48: max_redirects",
-        "SocketOptions.java:37: dial_timeout",
-        "Delay.java:44-50: dial_backoff",
-        "DefaultEndpoint.java:146: timeout_resends",
-        "ClusterCommand.java:33-50: redirect redirect_delay cluster.on_tryagain",
-        "ClusterCommand.java:33-50: cluster.on_clusterdown",
-        "ClusterTopologyRefreshScheduler.java: cluster.on_moved cluster.on_ask",
-        "ClusterTopologyRefreshScheduler.java: cluster.on_trouble cluster.every",
-        "RedisURI.java:225: command_timeout",
+        "SocketOptions.java:36: dial_timeout",
+        "DefaultClientResources.java:106: dial_backoff",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
+        "DefaultEndpoint.java:144: timeout_resends",
+        "ClusterCommand.java:34-52: redirect redirect_delay cluster.on_tryagain",
+        "ClusterCommand.java:34-52: cluster.on_clusterdown",
+        "ClusterTopologyRefreshOptions.java:40-53: cluster.on_moved cluster.on_ask",
+        "ClusterTopologyRefreshOptions.java:40-53: cluster.on_trouble cluster.every",
+        "RedisURI.java:223: command_timeout unsent_timeout",
+        "ClientOptions.java:93: on_timeout",
     ],
     build: lettuce_6,
 };
@@ -116,19 +126,22 @@ pub(super) const GO_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "go-redis-cluster",
     aliases: &[],
     id: "C4",
-    represents: "go-redis' ClusterClient: three redirects; its slot map is refreshed at most \
-                 every 200 ms",
-    source: "redis/go-redis 216593c: osscluster.go:213-217, 1293-1388 (process, LazyReload)",
+    represents: "go-redis' ClusterClient: three redirects; they refresh its slot map at most \
+                 every 200 ms, and a dead node does not, so it may be 60 s old",
+    source: "redis/go-redis v9.22.0",
     release: Some("go-redis 9.22.0"),
     read: &[
-        "osscluster.go:213-217: max_redirects",
-        "osscluster.go:1293-1388: redirect redirect_delay dial_attempts on_readonly",
-        "osscluster.go:1293-1388: on_transient cluster.moved_corrects cluster.on_moved",
-        "osscluster.go:1293-1388: cluster.on_ask cluster.on_trouble cluster.every",
-        "osscluster.go:1293-1388: cluster.on_tryagain cluster.on_clusterdown",
-        "options.go:485-487: dial_timeout",
-        "options.go:518-525: command_timeout",
-        "internal.go:8-26: dial_backoff",
+        "osscluster.go:213-217: max_redirects timeout_resends",
+        "osscluster.go:224-232: dial_timeout dial_attempts dial_backoff",
+        "osscluster.go:249-254: command_timeout",
+        "osscluster.go:265-276: resend_delay",
+        "osscluster.go:290-291: cluster.every",
+        "osscluster.go:1293-1392: redirect redirect_delay on_readonly on_transient on_loading",
+        "osscluster.go:1293-1392: on_masterdown on_noreplicas cluster.moved_corrects",
+        "osscluster.go:1293-1392: cluster.on_moved cluster.on_ask cluster.on_trouble",
+        "osscluster.go:1293-1392: cluster.trouble cluster.on_tryagain cluster.on_clusterdown",
+        "osscluster.go:1573: cluster.ask",
+        "error.go:209: cluster.own_address",
         "options.go:608-613: keepalive",
     ],
     build: go_redis,
@@ -140,15 +153,21 @@ pub(super) const REDIS_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     id: "C5",
     represents: "redis-py's RedisCluster: sixteen attempts; every fifth MOVED refreshes the slot \
                  map",
-    source: "redis/redis-py 34817ce: cluster.py:396, 1923 (reinitialize_steps), _defaults.py:37-39",
-    release: Some("redis-py, commit 34817ce"),
+    source: "redis/redis-py 8.2.1",
+    release: Some("redis-py 8.2.1"),
     read: &[
-        "cluster.py:396: max_redirects",
-        "cluster.py:1923: redirect redirect_delay cluster.moved_corrects cluster.on_moved",
-        "cluster.py:1923: cluster.on_tryagain cluster.on_clusterdown",
-        "_defaults.py:37-39: dial_backoff dial_attempts timeout_resends",
-        "8.2.1, cluster.py:3561-3600, 4497: cluster.moved_promotes",
-        "8.2.1, cluster.py:3944-3974: ask_over",
+        "redis/cluster.py:903: max_redirects",
+        "redis/cluster.py:3008-3045: redirect redirect_delay cluster.moved_corrects",
+        "redis/cluster.py:3008-3045: cluster.on_moved",
+        "redis/cluster.py:3056-3157: on_readonly on_transient on_loading on_masterdown",
+        "redis/cluster.py:3056-3157: cluster.on_ask cluster.on_trouble cluster.trouble",
+        "redis/cluster.py:3056-3157: cluster.on_tryagain cluster.on_clusterdown",
+        "redis/cluster.py:2604-2768: retry_budget resend_delay cluster.retry_at",
+        "redis/_defaults.py:7-8: dial_timeout command_timeout",
+        "redis/_defaults.py:37-39: dial_backoff dial_attempts timeout_resends",
+        "redis/cluster.py:3561-3600, 4497: cluster.moved_promotes",
+        "redis/cluster.py:3944-3974: ask_over",
+        "redis/_defaults.py:12-33: keepalive",
     ],
     build: redis_py,
 };
@@ -164,6 +183,7 @@ pub(super) const VALKEY_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "valkey/cluster.py:209: max_redirects",
         "valkey/cluster.py:500-503: dial_attempts timeout_resends cluster.on_moved",
         "valkey/cluster.py:1169-1184: dial_backoff cluster.on_trouble cluster.trouble",
+        "valkey/cluster.py:1169-1184: cluster.retry_at",
         "valkey/cluster.py:1185-1207: redirect redirect_delay cluster.moved_corrects cluster.on_ask",
         "valkey/cluster.py:1202-1216: cluster.on_tryagain cluster.on_clusterdown on_readonly",
         "valkey/client.py:178: command_timeout",
@@ -175,26 +195,55 @@ pub(super) const VALKEY_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const IOREDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis-cluster",
-    aliases: &["iovalkey-cluster"],
+    aliases: &[],
     id: "C6",
-    represents: "ioredis' Cluster: sixteen redirects; MOVED corrects the slot and refreshes the \
-                 slot map",
-    source: "redis/ioredis 6.0: ClusterOptions.ts:278-296; cluster/index.ts:647-681, 898-909",
-    release: Some("ioredis 6.0.0"),
+    represents: "ioredis' Cluster: sixteen redirects and retries in all; MOVED corrects the \
+                 slot and refreshes the slot map, and a failed command goes to a random primary",
+    source: "redis/ioredis 6.2.0",
+    release: Some("ioredis 6.2.0"),
     read: &[
-        "lib/cluster/ClusterOptions.ts:289: cluster.ask_timeout",
-        "lib/cluster/ClusterOptions.ts:278-296: max_redirects redirect_delay dial_backoff",
-        "lib/cluster/ClusterOptions.ts:278-296: timeout_resends cluster.on_tryagain",
-        "lib/cluster/ClusterOptions.ts:278-296: cluster.on_clusterdown cluster.read_from",
-        "lib/redis/RedisOptions.ts:287: dial_timeout",
-        "lib/Redis.ts:523: command_timeout on_timeout",
-        "lib/cluster/index.ts:647-681: redirect cluster.moved_corrects cluster.on_moved",
-        "lib/cluster/index.ts:647-681: cluster.own_address",
-        "lib/cluster/index.ts:972: cluster.every",
-        "6.2.0, built/cluster/index.js:949-956: ask_over",
-        "6.2.0, RedisOptions.ts (keepAlive): keepalive",
+        "built/cluster/ClusterOptions.js:5-25: max_redirects redirect_delay dial_backoff",
+        "built/cluster/ClusterOptions.js:5-25: dial_attempts timeout_resends resend_delay",
+        "built/cluster/ClusterOptions.js:5-25: cluster.ask_timeout cluster.read_from",
+        "built/cluster/ClusterOptions.js:5-25: cluster.every cluster.on_tryagain",
+        "built/cluster/ClusterOptions.js:5-25: cluster.on_clusterdown",
+        "built/redis/RedisOptions.js:9: dial_timeout",
+        "built/redis/RedisOptions.js (no commandTimeout): command_timeout on_timeout",
+        "built/cluster/index.js (sendCommand): redirect cluster.moved_corrects cluster.on_moved",
+        "built/cluster/index.js (sendCommand): cluster.on_ask cluster.own_address",
+        "built/cluster/index.js (sendCommand): cluster.retry_at",
+        "built/cluster/index.js (handleError): retry_budget cluster.on_trouble cluster.trouble",
+        "built/cluster/index.js (handleError): on_readonly on_transient on_loading on_masterdown",
+        "built/cluster/index.js (handleError): on_noreplicas",
+        "built/cluster/index.js (getInfoFromNode): ask_over",
+        "built/redis/RedisOptions.js:17: keepalive",
     ],
-    build: ioredis,
+    build: || ioredis(standalone::ioredis()),
+};
+
+pub(super) const IOVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
+    name: "iovalkey-cluster",
+    represents: "iovalkey's Cluster: like ioredis, with the system's keepalive",
+    source: "valkey-io/iovalkey 0.4.0",
+    release: Some("iovalkey 0.4.0"),
+    read: &[
+        "built/cluster/ClusterOptions.js:5-20: max_redirects redirect_delay dial_backoff",
+        "built/cluster/ClusterOptions.js:5-20: dial_attempts timeout_resends resend_delay",
+        "built/cluster/ClusterOptions.js:5-20: cluster.ask_timeout cluster.read_from",
+        "built/cluster/ClusterOptions.js:5-20: cluster.every cluster.on_tryagain",
+        "built/cluster/ClusterOptions.js:5-20: cluster.on_clusterdown",
+        "built/redis/RedisOptions.js:9: dial_timeout",
+        "built/redis/RedisOptions.js (no commandTimeout): command_timeout on_timeout",
+        "built/cluster/index.js (sendCommand): redirect cluster.moved_corrects cluster.on_moved",
+        "built/cluster/index.js (sendCommand): cluster.on_ask cluster.own_address",
+        "built/cluster/index.js (sendCommand): cluster.retry_at",
+        "built/cluster/index.js (handleError): retry_budget cluster.on_trouble cluster.trouble",
+        "built/cluster/index.js (handleError): on_readonly on_transient on_loading on_masterdown",
+        "built/cluster/index.js (handleError): on_noreplicas",
+        "built/cluster/index.js (getInfoFromNode): ask_over",
+    ],
+    build: || ioredis(standalone::iovalkey()),
+    ..IOREDIS_CLUSTER
 };
 
 pub(super) const GLIDE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -204,21 +253,20 @@ pub(super) const GLIDE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     represents: "valkey-glide's cluster client: three redirects within 250 ms; MOVED corrects the \
                  slot, or the shard after a failover; the slot map is refreshed at most every 15 \
                  s",
-    source: "valkey-io/valkey-glide 7d61630: glide-core client/mod.rs:53-56, 2331; redis-rs cluster_async/mod.rs:143-190, 1437-1476, cluster_topology.rs",
-    release: Some("valkey-glide 2.6 (in preparation), commit 7d61630"),
+    source: "valkey-io/valkey-glide v2.5.1",
+    release: Some("valkey-glide 2.5.1"),
     read: &[
         "glide-core/src/client/mod.rs:53-56: max_redirects redirect_deadline command_timeout",
         "glide-core/src/client/mod.rs:53-56: unsent_timeout cluster.every",
         "glide-core/src/client/mod.rs:336: on_timeout",
         "glide-core/src/client/types.rs:57: dial_timeout",
-        "glide-core/redis-rs/redis/src/cluster_client.rs:70-79: cluster.on_tryagain",
-        "glide-core/redis-rs/redis/src/cluster_client.rs:70-79: cluster.on_clusterdown",
-        "glide-core/redis-rs/redis/src/cluster_async/mod.rs:143-190: redirect redirect_delay",
-        "glide-core/redis-rs/redis/src/cluster_async/mod.rs:143-190: cluster.moved_corrects",
-        "glide-core/redis-rs/redis/src/cluster_async/mod.rs:143-190: cluster.own_address",
-        "glide-core/redis-rs/redis/src/cluster_topology.rs: cluster.on_moved cluster.on_trouble",
-        "glide-core/redis-rs/redis/src/cluster_async/mod.rs:2900-2947: cluster.moved_promotes",
-        "glide-core/redis-rs/redis/src/cluster_async/mod.rs:1711, 2803: warm_up ask_over",
+        "cluster_client.rs:67-91: cluster.on_tryagain cluster.on_clusterdown",
+        "cluster_async/mod.rs:1402-1490: redirect redirect_delay timeout_resends on_readonly",
+        "cluster_async/mod.rs:1402-1490: cluster.moved_corrects cluster.own_address",
+        "cluster_async/mod.rs:3378-3427: dial_backoff cluster.retry_at",
+        "cluster_topology.rs:33-36: cluster.on_moved cluster.on_trouble",
+        "cluster_async/mod.rs (update_upon_moved_error): cluster.moved_promotes",
+        "cluster_async/mod.rs:4438: warm_up ask_over",
     ],
     build: glide,
 };
@@ -237,7 +285,9 @@ pub(super) const VALKEY_CLI_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "valkey-cli.c (cluster_reissue_command): cluster.every",
         "valkey-cli.c (cliReadReply): timeout_resends on_readonly on_transient on_loading",
         "valkey-cli.c (cliReadReply): on_masterdown on_noreplicas cluster.on_tryagain",
-        "valkey-cli.c (cliReadReply): cluster.on_clusterdown",
+        "valkey-cli.c (cliReadReply): cluster.on_clusterdown command_timeout",
+        "valkey-cli.c:3053-3075: dial_attempts notices_close",
+        "valkey-cli.c:75, 1663: keepalive",
     ],
     build: cli,
 };
@@ -246,32 +296,25 @@ pub(super) const REDIS_RS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs-cluster",
     aliases: &[],
     id: "C9",
-    represents: "redis-rs' blocking cluster client: 16 attempts, and no reply timeout; it waits \
-                 1.28 s or more before it tries again",
-    source: "redis-rs/redis-rs redis-1.6.0",
-    release: Some("redis-rs 1.6.0"),
+    represents: "redis-rs' blocking cluster client: 16 retries in all, and no reply timeout; it \
+                 waits 1.28 s or more after an error reply, and a dead node does not refresh \
+                 its slot map",
+    source: "redis-rs/redis-rs redis-1.8.5",
+    release: Some("redis-rs 1.8.5"),
     read: &[
-        "redis/src/cluster_handling/client.rs:92-130: max_redirects redirect_delay",
-        "redis/src/cluster_handling/client.rs:92-130: timeout_resends",
-        "redis/src/cluster_handling/client.rs:214-217: dial_timeout command_timeout",
-        "redis/src/errors/server_error.rs:60-81: on_transient on_loading on_masterdown",
-        "redis/src/errors/server_error.rs:60-81: on_noreplicas cluster.on_tryagain",
-        "redis/src/errors/server_error.rs:60-81: cluster.on_clusterdown",
-        "redis/src/cluster_handling/sync_connection/mod.rs:882-938: redirect on_readonly",
-        "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.moved_corrects",
-        "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.on_moved",
-        "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.on_ask",
-        "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.on_trouble",
-        "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.trouble",
-        "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.every",
-        "1.8.5, redis/src/cluster_handling/sync_connection/mod.rs:512-544: warm_up",
-        "1.8.5, redis/src/cluster_handling/sync_connection/mod.rs:998-1007: dial_backoff",
+        "cluster_handling/client.rs:170-174: max_redirects redirect_delay timeout_resends",
+        "cluster_handling/client.rs:170-174: dial_attempts retry_budget",
+        "cluster_handling/client.rs:361-364: dial_timeout command_timeout",
+        "errors/server_error.rs:60-81: on_transient on_loading on_masterdown on_noreplicas",
+        "errors/server_error.rs:60-81: cluster.on_tryagain cluster.on_clusterdown",
+        "cluster_handling/sync_connection/mod.rs:889-1025: redirect on_readonly dial_backoff",
+        "cluster_handling/sync_connection/mod.rs:889-1025: cluster.moved_corrects",
+        "cluster_handling/sync_connection/mod.rs:889-1025: cluster.on_moved cluster.on_ask",
+        "cluster_handling/sync_connection/mod.rs:889-1025: cluster.on_trouble cluster.trouble",
+        "cluster_handling/sync_connection/mod.rs:889-1025: cluster.every",
+        "cluster_handling/sync_connection/mod.rs:512-544: warm_up",
     ],
-    build: || Policy {
-        warm_up: true,
-        dial_backoff: Backoff::NONE,
-        ..redis_rs()
-    },
+    build: redis_rs,
 };
 
 pub(super) const REDIS_RS_ASYNC_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -280,21 +323,18 @@ pub(super) const REDIS_RS_ASYNC_CLUSTER: ClientLibraryPreset = ClientLibraryPres
     id: "C9",
     represents: "redis-rs' asynchronous cluster client: the same, but a READONLY is tried again \
                  as soon as the slot map is refreshed",
-    source: "redis-rs/redis-rs redis-1.6.0",
-    release: Some("redis-rs 1.6.0"),
+    source: "redis-rs/redis-rs redis-1.8.5",
+    release: Some("redis-rs 1.8.5"),
     read: &[
-        "redis/src/cluster_handling/client.rs:92-130: max_redirects redirect_delay",
-        "redis/src/cluster_handling/client.rs:92-130: timeout_resends",
-        "redis/src/cluster_handling/client.rs:214-217: dial_timeout command_timeout",
-        "redis/src/errors/server_error.rs:60-81: on_transient on_loading on_masterdown",
-        "redis/src/errors/server_error.rs:60-81: on_noreplicas cluster.on_tryagain",
-        "redis/src/errors/server_error.rs:60-81: cluster.on_clusterdown",
-        "redis/src/cluster_handling/async_connection/request.rs:217-305: redirect on_readonly",
-        "redis/src/cluster_handling/async_connection/request.rs:217-305: cluster.moved_corrects",
-        "redis/src/cluster_handling/async_connection/request.rs:217-305: cluster.on_moved",
-        "redis/src/cluster_handling/async_connection/request.rs:217-305: cluster.on_ask",
-        "redis/src/cluster_handling/async_connection/request.rs:217-305: cluster.on_trouble",
-        "redis/src/cluster_handling/async_connection/request.rs:217-305: cluster.trouble",
+        "cluster_handling/client.rs:170-174: max_redirects redirect_delay timeout_resends",
+        "cluster_handling/client.rs:170-174: dial_attempts retry_budget",
+        "cluster_handling/client.rs:361-364: dial_timeout command_timeout",
+        "errors/server_error.rs:60-81: on_transient on_loading on_masterdown on_noreplicas",
+        "errors/server_error.rs:60-81: cluster.on_tryagain cluster.on_clusterdown",
+        "cluster_handling/async_connection/request.rs:165-305: redirect on_readonly",
+        "cluster_handling/async_connection/request.rs:165-305: cluster.moved_corrects",
+        "cluster_handling/async_connection/request.rs:165-305: cluster.on_moved cluster.on_ask",
+        "cluster_handling/async_connection/request.rs:165-305: cluster.on_trouble cluster.trouble",
     ],
     build: redis_rs_async,
 };
@@ -305,26 +345,25 @@ pub(super) const NODE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     id: "C10",
     represents: "node-redis' cluster client: 16 redirects; each MOVED refreshes the slot map \
                  first",
-    source: "redis/node-redis redis@6.2.1",
-    release: Some("node-redis 6.2.1"),
+    source: "redis/node-redis 6.4.0: @redis/client",
+    release: Some("node-redis 6.4.0"),
     read: &[
-        "packages/client/lib/cluster/index.ts:686: max_redirects",
-        "packages/client/lib/cluster/index.ts:704-777: redirect redirect_delay on_readonly",
-        "packages/client/lib/cluster/index.ts:704-777: on_transient on_loading on_masterdown",
-        "packages/client/lib/cluster/index.ts:704-777: on_noreplicas cluster.on_moved",
-        "packages/client/lib/cluster/index.ts:704-777: cluster.on_ask cluster.moved_corrects",
-        "packages/client/lib/cluster/index.ts:704-777: cluster.on_tryagain",
-        "packages/client/lib/cluster/index.ts:704-777: cluster.on_clusterdown",
-        "packages/client/lib/client/socket.ts:107: dial_timeout",
-        "packages/client/lib/client/socket.ts:500-512: dial_backoff dial_attempts",
-        "packages/client/lib/client/commands-queue.ts:626-629: command_timeout on_timeout",
-        "packages/client/lib/defaults.ts:3: unsent_timeout",
-        "packages/client/lib/client/index.ts:1043-1044: timeout_resends",
-        "6.4.0, dist/lib/cluster/cluster-slots.js:503-520: ask_over",
-        "6.4.0, dist/lib/cluster/cluster-slots.js:696-701: cluster.ask",
-        "6.4.0, dist/lib/cluster/cluster-slots.js:739-749: cluster.trouble",
-        "6.4.0, dist/lib/cluster/cluster-reconnection-tracker.js:20: cluster.on_trouble",
-        "6.4.0, dist/lib/client/socket.js:124-125: keepalive",
+        "dist/lib/cluster/index.js:382: max_redirects",
+        "dist/lib/cluster/index.js:401-475: redirect redirect_delay on_readonly on_transient",
+        "dist/lib/cluster/index.js:401-475: on_loading on_masterdown on_noreplicas",
+        "dist/lib/cluster/index.js:401-475: cluster.on_moved cluster.on_ask",
+        "dist/lib/cluster/index.js:401-475: cluster.moved_corrects cluster.on_tryagain",
+        "dist/lib/cluster/index.js:401-475: cluster.on_clusterdown",
+        "dist/lib/client/socket.js:47: dial_timeout",
+        "dist/lib/client/socket.js:450-460: dial_backoff dial_attempts dial_schedule",
+        "dist/lib/client/commands-queue.js (addCommand): command_timeout on_timeout",
+        "dist/lib/defaults.js:5: unsent_timeout",
+        "dist/lib/client/index.js:688: timeout_resends",
+        "dist/lib/cluster/cluster-slots.js:503-520: ask_over",
+        "dist/lib/cluster/cluster-slots.js:696-701: cluster.ask",
+        "dist/lib/cluster/cluster-slots.js:739-749: cluster.trouble",
+        "dist/lib/cluster/cluster-reconnection-tracker.js:20: cluster.on_trouble",
+        "dist/lib/client/socket.js:124-125: keepalive",
     ],
     build: node_redis_cluster,
 };
@@ -339,6 +378,7 @@ pub(super) const REDISSON_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     read: &[
         "BaseConfig.java:51-67: dial_timeout dial_backoff dial_attempts command_timeout",
         "BaseConfig.java:51-67: timeout_resends",
+        "RedisExecutor.java:467-483: resend_delay retry_budget",
         "BaseMasterSlaveServersConfig.java:61: readonly cluster.read_from",
         "ClusterServersConfig.java:40: cluster.every",
         "RedisExecutor.java:599-618: redirect max_redirects redirect_delay",
@@ -363,7 +403,7 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibrar
         "ConnectionMultiplexer.Events.cs:24: cluster.trouble cluster.on_trouble",
         "ResultProcessor.cs:313-323: cluster.own_address",
         "ConfigurationOptions.cs:612-624: dial_timeout",
-        "ExponentialRetry.cs:50-57: dial_backoff",
+        "ExponentialRetry.cs:50-57: dial_backoff dial_schedule",
         "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "DefaultOptionsProvider.cs:216: cluster.every",
         "PhysicalConnection.cs:837: on_timeout",
@@ -390,7 +430,7 @@ pub(super) const FRED_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "src/router/responses.rs:282-293: on_noreplicas cluster.on_clusterdown",
         "src/router/responses.rs:282-293: cluster.on_tryagain",
         "src/router/clustered.rs:405-480, 527-535: ask_over",
-        "src/router/utils.rs:383-408: resend_delay",
+        "src/router/utils.rs:383-408: resend_delay cluster.on_trouble cluster.retry_at",
     ],
     build: fred,
 };
@@ -407,6 +447,8 @@ pub(super) const LIBVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "src/cluster.c:70: max_redirects",
         "src/cluster.c:1222-1223: command_timeout",
         "src/cluster.c:1923-1931: timeout_resends cluster.on_trouble cluster.trouble",
+        "src/cluster.c:1886-1905: dial_attempts dial_backoff",
+        "src/cluster.c:1923-1940: notices_close retry_budget",
         "src/cluster.c:1944-1981: redirect redirect_delay cluster.moved_corrects",
         "src/cluster.c:1944-1981: cluster.on_moved cluster.ask",
         "src/cluster.c:1982-2013: on_readonly on_transient on_loading on_masterdown",
@@ -429,9 +471,12 @@ pub(super) const VALKEY_SWIFT_CLUSTER: ClientLibraryPreset = ClientLibraryPreset
         "ValkeyClusterClient.swift:715-743: timeout_resends on_readonly on_transient on_loading",
         "ValkeyClusterClient.swift:715-743: on_masterdown on_noreplicas cluster.on_tryagain",
         "ValkeyClusterClient.swift:715-743: cluster.on_clusterdown",
-        "ValkeyClientConfiguration.swift:105-134: dial_backoff",
+        "ValkeyClientConfiguration.swift:105-134: resend_delay",
+        "ValkeyClientConfiguration.swift:185: dial_attempts unsent_timeout",
+        "the connection pool (calculateBackoff): dial_backoff dial_schedule",
         "ValkeyClientConfiguration.swift:320: command_timeout",
         "HashSlotShardMap.swift:144: cluster.moved_corrects cluster.on_moved cluster.on_ask",
+        "HashSlotShardMap.swift:155-156: cluster.moved_promotes",
     ],
     build: valkey_swift,
 };
@@ -458,8 +503,23 @@ fn neutral() -> Policy {
             read_from: ReadFrom::Primary,
             on_tryagain: retry(100, Backoff::constant(Duration::millis(50))),
             on_clusterdown: retry(100, Backoff::constant(Duration::millis(100))),
+            retry_at: RetryTarget::Owner,
         }),
         ..warm()
+    }
+}
+
+/// Returns a library's standalone policy, which supplies its timeouts and its handling of
+/// connections, as a cluster client that differs from [`neutral`] by `change`.
+fn in_cluster(alone: Policy, change: impl FnOnce(&mut ClusterPolicy)) -> Policy {
+    Policy {
+        capa: false,
+        redirect: RedirectAction::Follow,
+        scope: RedirectScope::Command,
+        reach: RedirectConnection::Warm,
+        batch: PipelineRetry::Each,
+        cluster: neutral_with(change).cluster,
+        ..alone
     }
 }
 
@@ -478,32 +538,26 @@ fn with_cluster(mut policy: Policy, change: impl FnOnce(&mut ClusterPolicy)) -> 
 
 /// On `MOVED` the library updates the slot map only where it had no connection; otherwise it relies
 /// on its lazy refresh. It queries up to four nodes at once and takes the first answer; the model
-/// queries one. It retries only reads; the model reports the error to the application.
+/// queries one.
 fn valkey_go() -> Policy {
-    let lazily = RefreshPolicy::AtMostEvery(Duration::secs(1));
-    Policy {
-        linger: Duration::secs(5),
-        dial_backoff: Backoff::exponential(Duration::micros(2), Duration::secs(1)),
-        command_timeout: Some(Duration::secs(10)),
-        timeout_resends: Some(0),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
-            cluster.moved_corrects = false;
-            cluster.on_moved = lazily;
-            cluster.on_ask = lazily;
-            cluster.on_trouble = lazily;
-            cluster
-                .trouble
-                .extend([RefreshTrigger::Tryagain, RefreshTrigger::Loading]);
-            cluster.own_address = SelfRedirectAction::Reconnect;
-            cluster.on_tryagain = ErrorAction::Surface;
-            cluster.on_clusterdown = ErrorAction::Surface;
-        })
-    }
+    let lazily = RefreshPolicy::Within(Duration::secs(1));
+    in_cluster(redirecting::valkey_go(), |cluster| {
+        cluster.moved_corrects = false;
+        cluster.on_moved = lazily;
+        cluster.on_ask = lazily;
+        cluster.on_trouble = lazily;
+        cluster
+            .trouble
+            .extend([RefreshTrigger::Tryagain, RefreshTrigger::Loading]);
+        cluster.own_address = SelfRedirectAction::Reconnect;
+        cluster.on_tryagain = VALKEY_GO_RETRY;
+        cluster.on_clusterdown = VALKEY_GO_RETRY;
+    })
 }
 
-/// All kinds of failure share the library's five attempts; the model counts them separately. A
-/// thread that receives `MOVED` waits for the new slot map before it follows; the model does not.
+/// The library waits and then refreshes its slot map after every second failed connection; the
+/// model does both after each, with shorter waits. A thread that receives `MOVED` waits for the new
+/// slot map before it follows; the model does not.
 fn jedis() -> Policy {
     let deadline = Duration::secs(10);
     Policy {
@@ -511,16 +565,15 @@ fn jedis() -> Policy {
         follow_pipelines: false,
         max_redirects: Some(4),
         redirect_deadline: Some(deadline),
-        dial_timeout: Duration::secs(2),
         // U[0, time left / attempts left²]; the first failure's wait, doubled from there.
         dial_backoff: Backoff::exponential(Duration(deadline.as_nanos() / 16), deadline),
         dial_attempts: Some(5),
-        command_timeout: Some(Duration::secs(2)),
         timeout_resends: Some(4),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        retry_budget: retries_and_redirects(4),
+        ..in_cluster(standalone::jedis(), |cluster| {
             cluster.moved_corrects = false;
-            cluster.on_trouble = RefreshPolicy::EveryNth(2);
+            cluster.on_trouble = RefreshPolicy::Never;
+            cluster.retry_at = RetryTarget::RefreshedOwner;
             cluster.ask = RefreshTarget::Redirector;
             cluster.on_tryagain = ErrorAction::Surface;
             cluster.on_clusterdown = ErrorAction::Surface;
@@ -530,17 +583,11 @@ fn jedis() -> Policy {
 
 /// The library's refresh triggers, all enabled since 7.0, share one rate limit of 5 s; in the model
 /// each counts from the last refresh. The library refreshes after five failed reconnects, the model
-/// after one. Its 60 s timeout runs from the command's issue; the model allows 60 s for each send.
+/// after one.
 fn lettuce() -> Policy {
     let rarely = RefreshPolicy::AtMostEvery(Duration::secs(5));
-    let limit = Some(Duration::secs(60));
     Policy {
-        keepalive: super::standalone::lettuce().keepalive,
-        dial_backoff: doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO),
-        command_timeout: limit,
-        on_timeout: TimeoutAction::Keep,
-        unsent_timeout: limit,
-        timeout_resends: None,
+        keepalive: standalone::lettuce().keepalive,
         ..with_cluster(lettuce_6(), |cluster| {
             cluster.on_moved = rarely;
             cluster.on_ask = rarely;
@@ -550,15 +597,12 @@ fn lettuce() -> Policy {
     }
 }
 
-/// Adaptive and periodic refresh were both off by default, so the slot map never changes.
+/// Adaptive and periodic refresh are both off by default, so the slot map never changes.
 fn lettuce_6() -> Policy {
     Policy {
+        keepalive: None,
         max_redirects: Some(5),
-        dial_timeout: Duration::secs(10),
-        dial_backoff: Backoff::exponential(Duration::millis(1), Duration::secs(30)),
-        command_timeout: Some(Duration::secs(60)),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        ..in_cluster(standalone::lettuce(), |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = RefreshPolicy::Never;
             cluster.on_trouble = RefreshPolicy::Never;
@@ -569,87 +613,101 @@ fn lettuce_6() -> Policy {
 }
 
 /// Redirects and errors share the library's three retries; the model counts them separately. The
-/// library refreshes a slot map that is used when older than 10 s; the model refreshes every 10 s.
+/// library refreshes a slot map that is used when older than 60 s; the model refreshes every 60 s.
 fn go_redis() -> Policy {
-    // 8 ms + rand(8 ms · 2^n), at most 512 ms.
-    let backoff = Backoff {
-        low: Duration::millis(8),
-        high: Duration::millis(512),
-        base: Duration::millis(16),
-        factor: 2,
-        jitter: None,
-    };
+    let alone = standalone::go_redis();
+    let again = retry(3, alone.resend_delay);
     let lazily = RefreshPolicy::AtMostEvery(Duration::millis(200));
     Policy {
-        keepalive: super::standalone::go_redis().keepalive,
         max_redirects: Some(3),
-        dial_backoff: backoff,
-        dial_attempts: Some(4),
-        on_readonly: retry(3, backoff),
-        on_transient: retry(3, backoff),
-        ..neutral_with(|cluster| {
+        ..in_cluster(alone, |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = lazily;
             cluster.on_ask = lazily;
-            cluster.on_trouble = RefreshPolicy::Never;
-            cluster.every = Some(Duration::secs(10));
-            cluster.on_tryagain = retry(3, backoff);
-            cluster.on_clusterdown = retry(3, backoff);
+            cluster.on_trouble = lazily;
+            cluster.trouble = vec![RefreshTrigger::Readonly];
+            cluster.every = Some(Duration::secs(60));
+            cluster.own_address = SelfRedirectAction::Reconnect;
+            cluster.on_tryagain = again;
+            cluster.on_clusterdown = again;
         })
     }
 }
 
 /// Sixteen attempts allow fifteen redirects. On `TRYAGAIN` the library waits 50 ms only in the
-/// second half of its attempts; the model retries eight times and always waits. The slots of a
+/// second half of those attempts; the model retries eight times and always waits. The slots of a
 /// range share one list of nodes, so a `MOVED` to a replica promotes it for that range; the model
 /// promotes it for the whole shard.
 fn redis_py() -> Policy {
+    let alone = standalone::redis_py();
+    let backoff = alone.dial_backoff;
+    // The library sleeps for 250 ms before its usual backoff.
+    let after_clusterdown = Backoff {
+        low: Duration::millis(250),
+        cap: Some(Duration::millis(1_250)),
+        ..backoff
+    };
     Policy {
         max_redirects: Some(15),
         ask_over: QueryConnection::NewAtStart,
-        dial_backoff: super::standalone::redis_py().dial_backoff,
-        dial_attempts: Some(11),
-        timeout_resends: Some(10),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        retry_budget: retries(10),
+        on_readonly: retry(10, backoff),
+        on_transient: ErrorAction::Reconnect {
+            attempts: 10,
+            backoff,
+        },
+        on_loading: Some(ErrorAction::Leave),
+        on_masterdown: Some(ErrorAction::Surface),
+        ..in_cluster(alone, |cluster| {
             cluster.moved_promotes = true;
             cluster.on_moved = RefreshPolicy::EveryNth(5);
+            cluster.on_trouble = RefreshPolicy::Never;
+            cluster.retry_at = RetryTarget::RefreshedOwner;
             cluster.on_tryagain = retry(8, Backoff::constant(Duration::millis(50)));
-            cluster.on_clusterdown = retry(10, Backoff::constant(Duration::millis(250)));
+            cluster.on_clusterdown = retry(10, after_clusterdown);
         })
     }
 }
 
-/// The library waits for a new slot map before each attempt; the model does not.
+/// The library's refresh takes processor time, which paces its attempts; in the model it takes none.
 fn valkey_py() -> Policy {
     Policy {
+        max_redirects: Some(15),
+        ask_over: QueryConnection::NewAtStart,
         dial_backoff: Backoff::NONE,
         dial_attempts: Some(4),
         command_timeout: None,
         timeout_resends: Some(3),
-        ..with_cluster(redis_py(), |cluster| {
-            cluster.on_clusterdown = retry(3, Backoff::constant(Duration::millis(250)));
-        })
+        on_transient: ErrorAction::Surface,
+        ..with_cluster(
+            Policy {
+                cluster: redis_py().cluster,
+                ..neutral()
+            },
+            |cluster| {
+                cluster.on_clusterdown = retry(3, Backoff::constant(Duration::millis(250)));
+            },
+        )
     }
 }
 
-/// Every retry counts towards the library's sixteen redirections; the model counts each kind
-/// separately.
-fn ioredis() -> Policy {
+/// Returns ioredis or iovalkey as a cluster client. Its node connections never reconnect by
+/// themselves.
+fn ioredis(alone: Policy) -> Policy {
     let pause = Backoff::constant(Duration::millis(100));
     Policy {
-        keepalive: super::standalone::ioredis().keepalive,
         max_redirects: Some(16),
-        dial_timeout: Duration::secs(10),
         ask_over: QueryConnection::New,
         dial_backoff: pause,
-        dial_attempts: Some(16),
-        command_timeout: None,
+        dial_attempts: Some(17),
+        dial_schedule: DialSchedule::PerCommand,
         timeout_resends: Some(16),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        resend_delay: pause,
+        retry_budget: retries_and_redirects(16),
+        ..in_cluster(alone, |cluster| {
             cluster.ask_timeout = Some(Duration::secs(1));
             cluster.own_address = SelfRedirectAction::Reconnect;
+            cluster.retry_at = RetryTarget::AnyPrimary;
             cluster.on_tryagain = retry(16, pause);
             cluster.on_clusterdown = retry(16, pause);
         })
@@ -657,30 +715,27 @@ fn ioredis() -> Policy {
 }
 
 /// A request has 250 ms in total, so nothing is resent after a timeout. Refreshes are 15 s apart
-/// plus up to 15 s of jitter, which the model omits. While reconnecting, the library queues 1,000
-/// commands; the model has no limit.
+/// plus up to 15 s of jitter, which the model omits. The library sends a command for a dead node to
+/// another one at once, and then waits for a connection; the model waits first.
 fn glide() -> Policy {
     let rarely = RefreshPolicy::AtMostEvery(Duration::secs(15));
-
+    let again = retry(3, SLOW_BACKOFF);
     Policy {
         max_redirects: Some(3),
         redirect_deadline: Some(Duration::millis(250)),
-        dial_timeout: Duration::secs(2),
         warm_up: true,
         ask_over: QueryConnection::Own,
-        command_timeout: Some(Duration::millis(250)),
-        on_timeout: TimeoutAction::Keep,
-        unsent_timeout: Some(Duration::millis(250)),
-        timeout_resends: Some(0),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        dial_schedule: DialSchedule::PerCommand,
+        on_readonly: again,
+        ..in_cluster(standalone::glide(), |cluster| {
             cluster.moved_promotes = true;
             cluster.on_moved = rarely;
             cluster.on_trouble = rarely;
             cluster.every = Some(Duration::secs(60));
             cluster.own_address = SelfRedirectAction::Reconnect;
-            cluster.on_tryagain = retry(3, SLOW_BACKOFF);
-            cluster.on_clusterdown = retry(3, SLOW_BACKOFF);
+            cluster.retry_at = RetryTarget::OtherNode;
+            cluster.on_tryagain = again;
+            cluster.on_clusterdown = again;
         })
     }
 }
@@ -688,9 +743,8 @@ fn glide() -> Policy {
 /// `valkey-cli` has one connection and replaces it on each redirect; the model keeps them all.
 fn cli() -> Policy {
     Policy {
-        timeout_resends: Some(0),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        keepalive: Some(KeepalivePolicy::from_secs(15, 5, 3)),
+        ..in_cluster(standalone::bare_connection(), |cluster| {
             cluster.send_to = InitialTargetNode::PresentNode;
             cluster.on_moved = RefreshPolicy::Never;
             cluster.on_trouble = RefreshPolicy::Never;
@@ -700,16 +754,18 @@ fn cli() -> Policy {
     }
 }
 
-/// All kinds of failure share the library's 16 attempts; the model counts them separately. On
-/// `READONLY` the library refreshes the slot map after the wait, and the model before it.
+/// On `READONLY` the library refreshes the slot map after the wait, and the model before it.
 fn redis_rs() -> Policy {
     let again = retry(16, SLOW_BACKOFF);
     Policy {
         max_redirects: Some(16),
         dial_timeout: Duration::secs(1),
-        dial_attempts: Some(16),
+        warm_up: true,
+        dial_backoff: Backoff::NONE,
+        dial_attempts: Some(17),
         command_timeout: None,
         timeout_resends: Some(16),
+        retry_budget: retries_and_redirects(16),
         on_readonly: again,
         on_transient: ErrorAction::Surface,
         on_loading: Some(again),
@@ -727,6 +783,8 @@ fn redis_rs() -> Policy {
 fn redis_rs_async() -> Policy {
     Policy {
         on_readonly: retry(16, Backoff::constant(Duration::millis(10))),
+        warm_up: false,
+        dial_backoff: neutral().dial_backoff,
         ..redis_rs()
     }
 }
@@ -734,18 +792,10 @@ fn redis_rs_async() -> Policy {
 /// After `MOVED` the library routes by the new slot map. The model follows the `MOVED` while the
 /// map is being refreshed.
 fn node_redis_cluster() -> Policy {
-    let alone = node_redis();
     Policy {
-        keepalive: alone.keepalive,
         max_redirects: Some(16),
-        dial_timeout: alone.dial_timeout,
         ask_over: QueryConnection::New,
-        dial_backoff: alone.dial_backoff,
-        command_timeout: alone.command_timeout,
-        unsent_timeout: alone.unsent_timeout,
-        timeout_resends: alone.timeout_resends,
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        ..in_cluster(standalone::node_redis(), |cluster| {
             cluster.on_trouble = RefreshPolicy::After(Duration::secs(5));
             cluster.trouble = vec![RefreshTrigger::Unreachable];
             cluster.ask = RefreshTarget::Redirector;
@@ -757,21 +807,12 @@ fn node_redis_cluster() -> Policy {
 
 /// The library treats a second `MOVED` to the same address as an error; the model follows it.
 fn redisson() -> Policy {
-    let backoff = redirecting::redisson().dial_backoff;
-    let again = retry(4, backoff);
+    let alone = redirecting::redisson();
+    let again = alone.on_readonly;
     Policy {
         readonly: true,
-        dial_timeout: Duration::secs(10),
-        dial_backoff: backoff,
-        dial_attempts: Some(5),
-        command_timeout: Some(Duration::secs(3)),
-        timeout_resends: Some(4),
-        on_readonly: again,
-        on_transient: ErrorAction::Surface,
-        on_loading: Some(again),
-        on_masterdown: Some(again),
-        on_noreplicas: again,
-        ..neutral_with(|cluster| {
+        warm_up: false,
+        ..in_cluster(alone, |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = RefreshPolicy::Never;
             cluster.on_trouble = RefreshPolicy::Never;
@@ -784,13 +825,15 @@ fn redisson() -> Policy {
 }
 
 /// The library waits 2.5 s between connection attempts, and up to 10% more each time. The model
-/// omits the growth.
+/// omits the growth. The library also closes a connection that has been silent for four timeouts;
+/// the model does not.
 fn stackexchange() -> Policy {
     let limit = Some(Duration::secs(5));
     Policy {
         max_redirects: Some(1),
         dial_timeout: Duration::secs(5),
         dial_backoff: Backoff::constant(Duration::millis(2_500)),
+        dial_schedule: DialSchedule::PerNode,
         command_timeout: limit,
         on_timeout: TimeoutAction::Keep,
         unsent_timeout: limit,
@@ -807,18 +850,15 @@ fn stackexchange() -> Policy {
     }
 }
 
+/// The library stops all commands while it reconnects; the model stops those for the dead node.
 fn fred() -> Policy {
-    let alone = super::standalone::fred();
     Policy {
         max_redirects: Some(5),
-        dial_timeout: alone.dial_timeout,
         ask_over: QueryConnection::New,
-        dial_backoff: alone.dial_backoff,
-        command_timeout: alone.command_timeout,
-        timeout_resends: alone.timeout_resends,
-        resend_delay: alone.resend_delay,
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        dial_schedule: DialSchedule::PerCommand,
+        ..in_cluster(standalone::fred(), |cluster| {
+            cluster.on_trouble = RefreshPolicy::Never;
+            cluster.retry_at = RetryTarget::RefreshedOwner;
             cluster.ask_timeout = Some(Duration::secs(10));
             cluster.on_tryagain = ErrorAction::Surface;
             cluster.on_clusterdown = ErrorAction::Reconnect {
@@ -829,17 +869,21 @@ fn fred() -> Policy {
     }
 }
 
-/// Redirects and errors share the library's five retries; the model counts them separately.
+/// After a failed connection attempt the library refreshes the slot map and dials once more. The
+/// model does not wait for the refresh.
 fn libvalkey() -> Policy {
     let again = retry(5, Backoff::NONE);
     Policy {
         max_redirects: Some(5),
-        dial_attempts: Some(1),
-        command_timeout: None,
-        timeout_resends: Some(0),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
-            cluster.trouble = vec![RefreshTrigger::LostConnection, RefreshTrigger::Timeout];
+        dial_backoff: Backoff::NONE,
+        dial_attempts: Some(2),
+        retry_budget: retries_and_redirects(5),
+        ..in_cluster(standalone::bare_connection(), |cluster| {
+            cluster.trouble = vec![
+                RefreshTrigger::LostConnection,
+                RefreshTrigger::Unreachable,
+                RefreshTrigger::Timeout,
+            ];
             cluster.ask = RefreshTarget::Redirector;
             cluster.on_tryagain = again;
             cluster.on_clusterdown = again;
@@ -847,18 +891,18 @@ fn libvalkey() -> Policy {
     }
 }
 
-/// The library also waits before it resends after a lost connection; the model does not.
+/// The library resends after a lost connection but not after a timeout; the model resends after
+/// both.
 fn valkey_swift() -> Policy {
     let again = retry(16, SLOW_BACKOFF);
     Policy {
         max_redirects: Some(4),
-        dial_backoff: SLOW_BACKOFF,
-        command_timeout: Some(Duration::secs(30)),
+        redirect_delay: Backoff::NONE,
         timeout_resends: Some(16),
-        on_transient: ErrorAction::Surface,
-        on_loading: Some(again),
+        resend_delay: SLOW_BACKOFF,
         on_masterdown: Some(again),
-        ..neutral_with(|cluster| {
+        ..in_cluster(redirecting::valkey_swift(), |cluster| {
+            cluster.moved_promotes = true;
             cluster.on_moved = RefreshPolicy::Never;
             cluster.every = Some(Duration::secs(30));
             cluster.on_tryagain = again;

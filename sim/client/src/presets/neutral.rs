@@ -3,8 +3,9 @@
 
 use super::ClientLibraryPreset;
 use crate::policy::{
-    Backoff, DisconnectAction, EpochPolicy, ErrorAction, PipelineRetry, Policy, QueryConnection,
-    RedirectAction, RedirectConnection, RedirectScope, SurfacedRedirectHandling, TimeoutAction,
+    Backoff, DialSchedule, DisconnectAction, EpochPolicy, ErrorAction, PipelineRetry, Policy,
+    QueryConnection, RedirectAction, RedirectConnection, RedirectScope, RetriedCommands,
+    RetryBudget, SurfacedRedirectHandling, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -37,30 +38,41 @@ pub(super) const CAP_3: ClientLibraryPreset = ClientLibraryPreset {
     ..WARM
 };
 
+pub(super) const CAP_4: ClientLibraryPreset = ClientLibraryPreset {
+    name: "cap-4",
+    aliases: &["jedis-moved"],
+    represents: "what jedis would do if its MOVED code served REDIRECT: five attempts",
+    source: "redis/jedis v7.5.3: ClusterCommandExecutor.java:103, JedisCluster.java:42",
+    build: || capped(4),
+    ..WARM
+};
+
 pub(super) const CAP_5: ClientLibraryPreset = ClientLibraryPreset {
     name: "cap-5",
-    aliases: &[
-        "jedis-moved",
-        "lettuce-moved",
-        "libvalkey-moved",
-        "fred-moved",
-    ],
-    represents: "what jedis, lettuce, libvalkey and fred would do if their MOVED code served REDIRECT",
-    source: "redis/jedis 9bcb5c6: ClusterCommandExecutor:235-367; redis/lettuce b0bcdd8: ClusterClientOptions:48; valkey-io/libvalkey d366730: cluster.c:70; fred f222ad7: types/config.rs:416-420",
+    aliases: &["lettuce-moved", "libvalkey-moved", "fred-moved"],
+    represents: "what lettuce, libvalkey and fred would do if their MOVED code served REDIRECT",
+    source: "redis/lettuce 7.7.0: ClusterClientOptions.java:48; valkey-io/libvalkey 0.5.0: \
+                 cluster.c:70; fred 10.1.0: types/config.rs:480",
     build: || capped(5),
+    ..WARM
+};
+
+pub(super) const CAP_15: ClientLibraryPreset = ClientLibraryPreset {
+    name: "cap-15",
+    aliases: &["redis-py-moved"],
+    represents: "what redis-py would do if its MOVED code served REDIRECT: sixteen attempts",
+    source: "redis/redis-py 8.2.1: cluster.py:903, 2836",
+    build: || capped(15),
     ..WARM
 };
 
 pub(super) const CAP_16: ClientLibraryPreset = ClientLibraryPreset {
     name: "cap-16",
-    aliases: &[
-        "ioredis-moved",
-        "node-redis-moved",
-        "redis-py-moved",
-        "redis-rs-moved",
-    ],
-    represents: "what ioredis, node-redis, redis-py and redis-rs would do if their MOVED code served REDIRECT",
-    source: "redis/ioredis 6.0: ClusterOptions.ts:278-296; redis/node-redis: cluster/index.ts:686; redis/redis-py 34817ce: cluster.py:396; redis-rs 88fb4d6: cluster_handling/client.rs:83-130",
+    aliases: &["ioredis-moved", "node-redis-moved", "redis-rs-moved"],
+    represents: "what ioredis, node-redis and redis-rs would do if their MOVED code served \
+                 REDIRECT",
+    source: "ioredis 6.2.0: built/cluster/ClusterOptions.js:13; node-redis 6.4.0: \
+                 cluster/index.js:382; redis-rs 1.8.5: cluster_handling/client.rs:170",
     build: || capped(16),
     ..WARM
 };
@@ -151,6 +163,10 @@ pub(super) fn warm() -> Policy {
         ask_over: QueryConnection::Shared,
         dial_backoff: Backoff::constant(Duration::millis(100)),
         dial_attempts: None,
+        dial_schedule: DialSchedule::PerCommand,
+        notices_close: true,
+        retry_commands: RetriedCommands::All,
+        retry_budget: None,
         command_timeout: Some(Duration::secs(5)),
         on_timeout: TimeoutAction::Close,
         unsent_timeout: None,
@@ -191,4 +207,20 @@ pub(super) fn no_capa() -> Policy {
 /// Returns the action that retries at the same node.
 pub(super) const fn retry(attempts: u32, backoff: Backoff) -> ErrorAction {
     ErrorAction::Retry { attempts, backoff }
+}
+
+/// Returns a limit that all failures of a command share.
+pub(super) const fn retries(retries: u32) -> Option<RetryBudget> {
+    Some(RetryBudget {
+        retries,
+        counts_redirects: false,
+    })
+}
+
+/// Returns a limit that all failures and redirects of a command share.
+pub(super) const fn retries_and_redirects(retries: u32) -> Option<RetryBudget> {
+    Some(RetryBudget {
+        retries,
+        counts_redirects: true,
+    })
 }

@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use super::ClientLibraryPreset;
 use crate::policy::{
-    Backoff, Policy, QueryConnection, RedirectAction, RedirectConnection, SentinelOrder,
+    Backoff, DialSchedule, Policy, QueryConnection, RedirectAction, RedirectConnection,
+    RetriedCommands, RetryTarget, SentinelOrder,
 };
 
 /// A parameter of a preset.
@@ -114,6 +115,10 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "on_masterdown" => policy.on_masterdown.is_none(),
         "refresh" => policy.refresh.is_none(),
         "resend_delay" => policy.resend_delay == Backoff::NONE,
+        "retry_budget" => policy.retry_budget.is_none(),
+        "retry_commands" => policy.retry_commands == RetriedCommands::All,
+        "dial_schedule" => policy.dial_schedule == DialSchedule::PerCommand,
+        "cluster.retry_at" => cluster.is_some_and(|cluster| cluster.retry_at == RetryTarget::Owner),
         "same_node_only" => !policy.same_node_only,
         "stale_filter" => !policy.stale_filter,
         _ => false,

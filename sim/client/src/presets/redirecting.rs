@@ -1,10 +1,10 @@
 //! Presets of libraries that declare `CLIENT CAPA redirect`.
 
 use super::ClientLibraryPreset;
-use super::neutral::{retry, warm};
+use super::neutral::{retries, retries_and_redirects, retry, warm};
 use crate::policy::{
-    Backoff, ErrorAction, PipelineRetry, Policy, RedirectAction, RedirectConnection, RedirectScope,
-    SurfacedRedirectHandling,
+    Backoff, DialSchedule, ErrorAction, KeepalivePolicy, PipelineRetry, Policy, RedirectAction,
+    RedirectConnection, RedirectScope, RetriedCommands, SurfacedRedirectHandling,
 };
 use rebound_engine::Duration;
 
@@ -12,17 +12,23 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go",
     aliases: &["rueidis"],
     id: "P1",
-    represents: "valkey-go since 1.0.67 with Standalone.EnableRedirect; rueidis alike",
-    source: "valkey-io/valkey-go 57e4802: standalone.go:96-196, retry.go:11-27, singleflight.go:20-33, valkey.go:55, 512-513",
+    represents: "valkey-go since 1.0.67 with Standalone.EnableRedirect; rueidis alike. It \
+                 retries only reads, without limit",
+    source: "valkey-io/valkey-go v1.0.76; redis/rueidis v1.0.76",
     release: Some("valkey-go 1.0.76"),
     read: &[
-        "valkey.go:329-332: capa",
+        "pipe.go:204: capa",
         "standalone.go:96-116: scope reach linger stale_filter",
-        "standalone.go:129-156: redirect max_redirects redirect_delay on_readonly",
+        "standalone.go:129-156: redirect max_redirects redirect_delay",
         "standalone.go:158-196: follow_transactions follow_pipelines batch",
-        "retry.go:11-27: dial_backoff",
+        "client.go:51-70: retry_commands dial_attempts timeout_resends",
+        "client.go:386-394: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "client.go:209-229: resubscribe",
+        "retry.go:11-27: dial_backoff resend_delay",
         "valkey.go:55: dial_timeout",
         "valkey.go:512-513: command_timeout",
+        "pipe.go:1375-1404: on_timeout notices_close",
+        "valkey.go:509-510: keepalive",
     ],
     build: valkey_go,
 };
@@ -32,14 +38,18 @@ pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "P2",
     represents: "valkey-java with RedirectConnectionProvider and 5 attempts within 10 s",
-    source: "valkey-io/valkey-java 01823894: RedirectCommandExecutor, RedirectConnectionProvider, ClientCapaConfig.java:10-12, UnifiedJedis:4968-4996",
-    release: Some("valkey-java 5.2.0"),
+    source: "valkey-io/valkey-java v5.3.0",
+    release: Some("valkey-java 5.3.0"),
     read: &[
         "ClientCapaConfig.java:10-12: capa",
-        "RedirectCommandExecutor.java: redirect max_redirects redirect_deadline redirect_delay",
-        "RedirectCommandExecutor.java: dial_backoff dial_attempts timeout_resends on_readonly",
-        "RedirectConnectionProvider.java: scope reach stale_filter linger",
-        "UnifiedJedis.java:4968-4996: follow_transactions follow_pipelines",
+        "RedirectCommandExecutor.java:40-79: redirect max_redirects redirect_deadline",
+        "RedirectCommandExecutor.java:40-79: redirect_delay retry_budget dial_attempts",
+        "RedirectCommandExecutor.java:40-79: timeout_resends notices_close on_readonly",
+        "RedirectCommandExecutor.java:40-79: on_transient on_loading on_masterdown on_noreplicas",
+        "RedirectCommandExecutor.java:99-129: dial_backoff",
+        "RedirectConnectionProvider.java:50-80: scope reach stale_filter linger",
+        "UnifiedJedis.java:4975-5002: follow_transactions follow_pipelines",
+        "Protocol.java:31: dial_timeout command_timeout",
     ],
     build: || valkey_java(5, Duration::secs(10)),
 };
@@ -47,7 +57,7 @@ pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
 pub(super) const VALKEY_JAVA_60: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java-60",
     represents: "the same with 60 attempts within 60 s, as the test of Jedis PR #4563",
-    source: "valkey-io/valkey-java 01823894; redis/jedis PR #4563",
+    source: "valkey-io/valkey-java v5.3.0; redis/jedis PR #4563",
     build: || valkey_java(60, Duration::secs(60)),
     ..VALKEY_JAVA
 };
@@ -57,15 +67,19 @@ pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "P8",
     represents: "valkey-java's plain pools, which declare the capability by default and do not follow",
-    source: "valkey-io/valkey-java 01823894: ClientCapaConfig.java:10-12, Connection.java:443-449",
-    release: Some("valkey-java 5.2.0"),
+    source: "valkey-io/valkey-java v5.3.0",
+    release: Some("valkey-java 5.3.0"),
     read: &[
         "ClientCapaConfig.java:10-12: capa",
         "Connection.java:443-449: redirect",
+        "DefaultCommandExecutor.java (executeCommand): dial_attempts timeout_resends",
+        "DefaultCommandExecutor.java (executeCommand): notices_close",
+        "Protocol.java:31: dial_timeout command_timeout",
     ],
     build: || Policy {
         dial_timeout: Duration::secs(2),
         command_timeout: Some(Duration::secs(2)),
+        notices_close: false,
         ..surfacing()
     },
 };
@@ -74,18 +88,20 @@ pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-swift",
     aliases: &[],
     id: "P3",
-    represents: "valkey-swift 1.0: sleeps, then moves the whole client, 16 times",
-    source: "valkey-io/valkey-swift 6984965: ValkeyClient:336-342, 371-417, 503-600; ValkeyClientConfiguration:105-134, 333",
+    represents: "valkey-swift: sleeps, then moves the whole client, 16 times",
+    source: "valkey-io/valkey-swift 1.4.0",
     release: Some("valkey-swift 1.4.0"),
     read: &[
-        "ValkeyClientConfiguration.swift:333: capa",
-        "ValkeyClient.swift:336-342: redirect scope",
+        "ValkeyClientConfiguration.swift:325: capa",
+        "ValkeyClient.swift:328-358: redirect scope",
         "ValkeyClientConfiguration.swift:105-134: max_redirects redirect_delay",
         "ValkeyClientConfiguration.swift:320: command_timeout",
-        "ValkeyClient.swift:371-489: follow_pipelines batch",
+        "ValkeyClientConfiguration.swift:185: dial_attempts unsent_timeout",
+        "the connection pool (calculateBackoff): dial_backoff dial_schedule",
+        "ValkeyClient.swift:372-417: follow_pipelines batch",
         "ValkeyClient.swift:503-600: follow_transactions",
-        "ValkeyClient.swift:639-661: timeout_resends dial_attempts on_readonly on_transient",
-        "ValkeyClient.swift:639-661: on_loading on_masterdown on_noreplicas",
+        "ValkeyClient.swift:639-661: timeout_resends on_readonly on_transient on_loading",
+        "ValkeyClient.swift:639-661: on_masterdown on_noreplicas",
     ],
     build: valkey_swift,
 };
@@ -95,17 +111,19 @@ pub(super) const VALKEY_SWIFT_REFRESH: ClientLibraryPreset = ClientLibraryPreset
     aliases: &[],
     id: "P7",
     represents: "valkey-swift when reads go to replicas: it asks ROLE every 30 s, and where that says replica, the next node at once",
-    source: "valkey-io/valkey-swift 6984965: StateMachine:290-302, ValkeyClient:194-249",
+    source: "valkey-io/valkey-swift 1.4.0",
     release: Some("valkey-swift 1.4.0"),
     read: &[
-        "ValkeyClientConfiguration.swift:333: capa",
-        "ValkeyClient.swift:336-342: redirect scope",
+        "ValkeyClientConfiguration.swift:325: capa",
+        "ValkeyClient.swift:328-358: redirect scope",
         "ValkeyClientConfiguration.swift:105-134: max_redirects redirect_delay",
         "ValkeyClientConfiguration.swift:320: command_timeout",
-        "ValkeyClient.swift:371-489: follow_pipelines batch",
+        "ValkeyClientConfiguration.swift:185: dial_attempts unsent_timeout",
+        "the connection pool (calculateBackoff): dial_backoff dial_schedule",
+        "ValkeyClient.swift:372-417: follow_pipelines batch",
         "ValkeyClient.swift:503-600: follow_transactions",
-        "ValkeyClient.swift:639-661: timeout_resends dial_attempts on_readonly on_transient",
-        "ValkeyClient.swift:639-661: on_loading on_masterdown on_noreplicas",
+        "ValkeyClient.swift:639-661: timeout_resends on_readonly on_transient on_loading",
+        "ValkeyClient.swift:639-661: on_masterdown on_noreplicas",
         "ValkeyClient.swift:194-249: refresh refresh_delay",
     ],
     build: || Policy {
@@ -120,14 +138,18 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "P4",
     represents: "redisson 4.7 with valkeyCapabilities REDIRECT in its primary/replica modes",
-    source: "redisson/redisson 66863978: RedisExecutor:599-671, BaseConfig:58-67",
+    source: "redisson/redisson redisson-4.7.0",
     release: Some("redisson 4.7.0"),
     read: &[
-        "issue 6593: capa",
-        "RedisExecutor.java:599-671: redirect scope max_redirects redirect_delay same_node_only",
-        "RedisExecutor.java:635-647: on_readonly on_loading on_masterdown on_noreplicas",
+        "BaseConnectionHandler.java:86-87: capa",
+        "RedisExecutor.java:599-671: redirect scope max_redirects redirect_delay",
+        "RedisExecutor.java:635-647: retry_budget on_readonly on_loading on_masterdown",
+        "RedisExecutor.java:635-647: on_noreplicas",
+        "RedisExecutor.java:467-483: resend_delay",
         "BaseConfig.java:51-67: dial_timeout command_timeout dial_attempts dial_backoff",
         "BaseConfig.java:51-67: timeout_resends",
+        "ConnectionWatchdog.java:171-198: resubscribe",
+        "RedisExecutor.java:668: same_node_only",
     ],
     build: redisson,
 };
@@ -137,15 +159,18 @@ pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "P4s",
     represents: "redisson in single-server mode, whose map knows one node only: it sends to the same node again",
-    source: "redisson/redisson 66863978: MasterSlaveConnectionManager:620, RedisExecutor:899-905",
+    source: "redisson/redisson redisson-4.7.0",
     release: Some("redisson 4.7.0"),
     read: &[
-        "issue 6593: capa",
+        "BaseConnectionHandler.java:86-87: capa",
         "RedisExecutor.java:599-671: redirect scope max_redirects redirect_delay",
-        "RedisExecutor.java:635-647: on_readonly on_loading on_masterdown on_noreplicas",
+        "RedisExecutor.java:635-647: retry_budget on_readonly on_loading on_masterdown",
+        "RedisExecutor.java:635-647: on_noreplicas",
+        "RedisExecutor.java:467-483: resend_delay",
         "BaseConfig.java:51-67: dial_timeout command_timeout dial_attempts dial_backoff",
         "BaseConfig.java:51-67: timeout_resends",
-        "RedisExecutor.java:899-905: same_node_only",
+        "ConnectionWatchdog.java:171-198: resubscribe",
+        "MasterSlaveConnectionManager.java:613-624: same_node_only",
     ],
     build: || Policy {
         same_node_only: true,
@@ -163,7 +188,10 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     release: Some("valkey-py, commit bdcbafa"),
     read: &[
         "docs/advanced_features.rst:26-74: capa redirect application",
-        "exceptions.py:72: on_readonly",
+        "valkey/exceptions.py:72: on_readonly",
+        "valkey/client.py:180: command_timeout",
+        "valkey/connection.py (Retry(NoBackoff(), 0)): dial_attempts timeout_resends",
+        "valkey/connection.py (get_connection): notices_close",
     ],
     build: surfacing,
 };
@@ -182,24 +210,39 @@ pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
     ..VALKEY_PY
 };
 
-/// The library retries only reads after a lost connection; the model resends nothing.
+/// The library waits 2^n µs plus as much again at random, at most 1 s. The model's waits start at
+/// zero.
+pub(super) const VALKEY_GO_BACKOFF: Backoff =
+    Backoff::capped(Duration::micros(4), Duration::secs(1));
+
+/// The library retries this error without limit, for reads.
+pub(super) const VALKEY_GO_RETRY: ErrorAction = retry(u32::MAX, VALKEY_GO_BACKOFF);
+
+/// The library watches a connection only once commands overlap on it, or with a `PING` after an idle
+/// second. The model assumes neither.
 pub(super) fn valkey_go() -> Policy {
     Policy {
+        // The interval and the count are Go's defaults (`net/dial.go`).
+        keepalive: Some(KeepalivePolicy::from_secs(1, 15, 9)),
         reach: RedirectConnection::Dial,
         linger: Duration::secs(5),
         warm_up: false,
-        // 2^n µs + U[0, 2^n) µs, as U[0, 2^(n+1)] µs: the model's waits have one low end.
-        dial_backoff: Backoff::exponential(Duration::micros(2), Duration::secs(1)),
+        resubscribe: true,
+        dial_backoff: VALKEY_GO_BACKOFF,
+        notices_close: false,
+        retry_commands: RetriedCommands::Reads,
         command_timeout: Some(Duration::secs(10)),
-        timeout_resends: Some(0),
+        timeout_resends: None,
+        resend_delay: VALKEY_GO_BACKOFF,
         on_transient: ErrorAction::Surface,
+        on_loading: Some(VALKEY_GO_RETRY),
         batch: PipelineRetry::Whole,
         ..warm()
     }
 }
 
-/// All kinds of failure share the library's attempts; the model counts them separately. N attempts
-/// allow N − 1 redirects.
+/// N attempts allow N − 1 redirects. The library waits after every second failed connection, and
+/// the model for a shorter time after each.
 fn valkey_java(attempts: u32, deadline: Duration) -> Policy {
     let left = u64::from(attempts - 1);
     Policy {
@@ -214,6 +257,8 @@ fn valkey_java(attempts: u32, deadline: Duration) -> Policy {
         // U[0, time left / attempts left²]; the first failure's wait, doubled from there.
         dial_backoff: Backoff::exponential(Duration(deadline.as_nanos() / (left * left)), deadline),
         dial_attempts: Some(attempts),
+        notices_close: false,
+        retry_budget: retries_and_redirects(attempts - 1),
         command_timeout: Some(Duration::secs(2)),
         timeout_resends: Some(attempts - 1),
         on_transient: ErrorAction::Surface,
@@ -228,15 +273,19 @@ pub(super) const SLOW_BACKOFF: Backoff = Backoff {
     base: Duration::millis(10),
     factor: 2,
     jitter: None,
+    cap: None,
 };
 
-fn valkey_swift() -> Policy {
+/// The library's pool waits 100 ms after a failed connection attempt, and a quarter longer each
+/// time. The model adds 100 ms each time. Commands wait until the circuit breaker trips.
+pub(super) fn valkey_swift() -> Policy {
     let backoff = SLOW_BACKOFF;
     Policy {
         max_redirects: Some(16),
         redirect_delay: backoff,
-        dial_backoff: backoff,
-        dial_attempts: Some(1),
+        dial_backoff: Backoff::linear(Duration::millis(100), Duration::secs(60)),
+        dial_schedule: DialSchedule::PerNode,
+        unsent_timeout: Some(Duration::secs(60)),
         warm_up: false,
         command_timeout: Some(Duration::secs(30)),
         timeout_resends: Some(0),
@@ -247,6 +296,8 @@ fn valkey_swift() -> Policy {
     }
 }
 
+/// The library's first wait is half as long as the later ones. It keeps the connection after a
+/// timeout, and does not resend blocking or non-idempotent commands; the model does.
 pub(super) fn redisson() -> Policy {
     let backoff = Backoff {
         low: Duration::secs(1),
@@ -254,6 +305,7 @@ pub(super) fn redisson() -> Policy {
         base: Duration::secs(2),
         factor: 1,
         jitter: None,
+        cap: None,
     };
     let retry = retry(4, backoff);
     Policy {
@@ -263,6 +315,9 @@ pub(super) fn redisson() -> Policy {
         dial_attempts: Some(5),
         command_timeout: Some(Duration::secs(3)),
         timeout_resends: Some(4),
+        resend_delay: backoff,
+        retry_budget: retries(4),
+        resubscribe: true,
         on_readonly: retry,
         on_transient: ErrorAction::Surface,
         on_loading: Some(retry),
@@ -276,6 +331,7 @@ fn surfacing() -> Policy {
     Policy {
         redirect: RedirectAction::Surface,
         warm_up: false,
+        command_timeout: None,
         timeout_resends: Some(0),
         dial_attempts: Some(1),
         on_transient: ErrorAction::Surface,

@@ -2,10 +2,11 @@
 
 use super::ClientLibraryPreset;
 use super::neutral::no_capa;
-use super::standalone::{FRED_WAIT, fred, ioredis};
+use super::redirecting::valkey_go;
+use super::standalone::{FRED_WAIT, bare_connection, fred, ioredis, iovalkey, node_redis};
 use crate::policy::{
-    Backoff, DisconnectAction, DiscoveryMethod, ErrorAction, Policy, QueryConnection,
-    SentinelOrder, SentinelPolicy,
+    Backoff, DialSchedule, DisconnectAction, DiscoveryMethod, ErrorAction, PipelineRetry, Policy,
+    QueryConnection, RedirectAction, SentinelOrder, SentinelPolicy, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -33,45 +34,65 @@ pub(super) const SENTINEL_AWARE: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py-sentinel",
-    aliases: &["valkey-py-sentinel"],
+    aliases: &[],
     id: "S1",
-    represents: "redis-py and valkey-py with Sentinel: the next connection asks, and an error goes to the application",
-    source: "redis/redis-py 8.1.0: redis/sentinel.py; valkey-io/valkey-py 6.2.0: valkey/sentinel.py",
-    release: Some("redis-py 8.1.0"),
+    represents: "redis-py with Sentinel: the next connection asks, and an error goes to the \
+                 application",
+    source: "redis/redis-py 8.2.1",
+    release: Some("redis-py 8.2.1"),
     read: &[
         "no CLIENT CAPA in its source: capa",
         "redis/sentinel.py (check_master_state, discover_master): sentinel.ask",
-        "redis/sentinel.py (SentinelManagedConnection.connect): sentinel.each_connection",
-        "redis/sentinel.py (SentinelManagedConnection.connect): sentinel.check_role",
+        "redis/sentinel.py:48-70: sentinel.each_connection sentinel.check_role on_disconnect",
         "redis/sentinel.py, which subscribes to nothing: sentinel.on_switch",
         "redis/sentinel.py (SentinelManagedConnection.read_response): on_readonly",
-        "redis/sentinel.py (SentinelManagedConnection.connect): dial_attempts on_disconnect",
+        "redis/connection.py:1066-1067: dial_timeout command_timeout",
+        "redis/connection.py:1165: dial_attempts timeout_resends",
+        "redis/sentinel.py:97-107: on_transient on_loading on_masterdown",
+        "redis/_defaults.py:12-33: keepalive",
     ],
     build: || Policy {
-        on_readonly: ErrorAction::Leave,
-        dial_attempts: Some(1),
-        timeout_resends: Some(0),
-        sentinel: Some(SentinelPolicy {
-            ask: DiscoveryMethod::Masters,
-            ..QUERY_BEFORE_CONNECT
-        }),
-        ..no_capa()
+        keepalive: super::standalone::redis_py().keepalive,
+        on_transient: ErrorAction::Leave,
+        on_loading: Some(ErrorAction::Surface),
+        on_masterdown: Some(ErrorAction::Surface),
+        ..valkey_py()
     },
+};
+
+pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-py-sentinel",
+    represents: "valkey-py with Sentinel: like redis-py, but without keepalive, and it keeps \
+                 the connection after UNBLOCKED",
+    source: "valkey-io/valkey-py 6.2.0",
+    release: Some("valkey-py 6.2.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "valkey/sentinel.py (check_master_state, discover_master): sentinel.ask",
+        "valkey/sentinel.py:49-63: sentinel.each_connection sentinel.check_role on_disconnect",
+        "valkey/sentinel.py, which subscribes to nothing: sentinel.on_switch",
+        "valkey/sentinel.py (SentinelManagedConnection.read_response): on_readonly",
+        "valkey/connection.py:159-160: dial_timeout command_timeout",
+        "valkey/connection.py:228: dial_attempts timeout_resends",
+    ],
+    build: valkey_py,
+    ..REDIS_PY
 };
 
 /// iovalkey is a fork of ioredis, so both have the same citations.
 const IOREDIS_CITATIONS: &[&str] = &[
     "no CLIENT CAPA in its source: capa",
-    "RedisOptions.ts (connectTimeout): dial_timeout",
-    "RedisOptions.ts (retryStrategy, maxRetriesPerRequest): on_disconnect dial_backoff",
-    "RedisOptions.ts (keepAlive): keepalive",
-    "RedisOptions.ts (commandTimeout): command_timeout",
-    "RedisOptions.ts (reconnectOnError): on_readonly",
-    "SentinelConnector/index.ts (resolveMaster): sentinel.ask",
-    "SentinelConnector/index.ts (connect): sentinel.each_connection sentinel.order",
-    "Redis.ts (_readyCheck): sentinel.check_role",
-    "redis/event_handler.ts (connectHandler, closeHandler): sentinel.close_replica resend_delay",
-    "SentinelConnector/index.ts (failoverDetector, off by default): sentinel.on_switch",
+    "RedisOptions.js (connectTimeout): dial_timeout",
+    "RedisOptions.js (retryStrategy, maxRetriesPerRequest): on_disconnect dial_backoff",
+    "RedisOptions.js (keepAlive): keepalive",
+    "RedisOptions.js (commandTimeout): command_timeout",
+    "RedisOptions.js (autoResubscribe, autoResendUnfulfilledCommands): resubscribe timeout_resends",
+    "RedisOptions.js (reconnectOnError): on_readonly",
+    "SentinelConnector/index.js (resolveMaster): sentinel.ask",
+    "SentinelConnector/index.js (connect): sentinel.each_connection sentinel.order",
+    "Redis.js (_readyCheck): sentinel.check_role",
+    "redis/event_handler.js (connectHandler, closeHandler): sentinel.close_replica resend_delay",
+    "SentinelConnector/index.js (failoverDetector, off by default): sentinel.on_switch",
 ];
 
 pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
@@ -79,13 +100,10 @@ pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "S2",
     represents: "ioredis with Sentinel: commands wait while it connects again, more slowly each time",
-    source: "redis/ioredis 6.0.0: lib/connectors/SentinelConnector/index.ts, lib/Redis.ts",
-    release: Some("ioredis 6.0.0"),
+    source: "redis/ioredis 6.2.0",
+    release: Some("ioredis 6.2.0"),
     read: IOREDIS_CITATIONS,
-    build: || Policy {
-        keepalive: ioredis().keepalive,
-        ..waiting(ioredis().dial_backoff)
-    },
+    build: || waiting(ioredis()),
 };
 
 pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
@@ -93,18 +111,10 @@ pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "S2",
     represents: "iovalkey with Sentinel: the same, with waits that grow by 50 ms",
-    source: "valkey-io/iovalkey 0.4.0: lib/connectors/SentinelConnector/index.ts, lib/Redis.ts",
+    source: "valkey-io/iovalkey 0.4.0",
     release: Some("iovalkey 0.4.0"),
     read: IOREDIS_CITATIONS,
-    build: || {
-        waiting(Backoff {
-            low: Duration::ZERO,
-            high: Duration::secs(2),
-            base: Duration::millis(50),
-            factor: 0,
-            jitter: Some(Duration::ZERO),
-        })
-    },
+    build: || waiting(iovalkey()),
 };
 
 pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
@@ -113,26 +123,31 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     id: "S3",
     represents: "node-redis with Sentinel: looks again each second, and a second after a Sentinel \
                  announces a change",
-    source: "redis/node-redis 6.3.1: packages/client/lib/sentinel/index.ts",
-    release: Some("node-redis 6.3.1"),
+    source: "redis/node-redis 6.4.0: @redis/client",
+    release: Some("node-redis 6.4.0"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "sentinel/index.ts (execute, maxCommandRediscovers): on_readonly on_disconnect timeout_resends",
-        "sentinel/index.ts (observe): sentinel.check_role",
-        "sentinel/index.ts (transform): sentinel.each_connection",
-        "sentinel/index.ts (handlePubSub), by +slave, since the name of +switch-master is misspelt: sentinel.on_switch",
-        "6.4.0, sentinel/utils.ts (parseNode): sentinel.ask",
-        "6.4.0, dist/lib/sentinel/index.js:806-834: sentinel.order",
-        "6.4.0, dist/lib/sentinel/index.js:1336: sentinel.redial",
-        "6.4.0, dist/lib/client/socket.js:124-125: keepalive",
+        "dist/lib/sentinel/index.js:841-882: on_readonly on_disconnect timeout_resends",
+        "dist/lib/sentinel/index.js:841-882: sentinel.each_connection",
+        "dist/lib/sentinel/index.js:1166-1213: sentinel.check_role",
+        "dist/lib/sentinel/index.js:885, by +slave, since +switch-master is misspelt: sentinel.on_switch",
+        "dist/lib/sentinel/utils.js (parseNode): sentinel.ask",
+        "dist/lib/sentinel/index.js:806-834: sentinel.order",
+        "dist/lib/sentinel/index.js:1336: sentinel.redial",
+        "dist/lib/client/socket.js:47: dial_timeout",
+        "dist/lib/client/commands-queue.js (addCommand): command_timeout",
+        "dist/lib/sentinel/pub-sub-proxy.js (changeNode): resubscribe",
+        "dist/lib/client/socket.js:124-125: keepalive",
     ],
     build: || {
-        let (attempts, backoff) = (16, Backoff::constant(Duration::secs(1)));
+        let (attempts, backoff) = (17, Backoff::constant(Duration::secs(1)));
         Policy {
             on_readonly: ErrorAction::Rediscover { attempts, backoff },
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
+            // Commands wait for discovery before they reach a connection's queue.
+            dial_schedule: DialSchedule::PerCommand,
+            unsent_timeout: None,
             timeout_resends: Some(16),
-            keepalive: super::standalone::node_redis().keepalive,
             sentinel: Some(SentinelPolicy {
                 ask: DiscoveryMethod::Settled,
                 order: SentinelOrder::Same,
@@ -140,7 +155,7 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
                 on_switch: Some(Duration::secs(1)),
                 ..QUERY_BEFORE_CONNECT
             }),
-            ..no_capa()
+            ..node_redis()
         }
     },
 };
@@ -151,14 +166,20 @@ pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     id: "S4",
     represents: "go-redis with Sentinel: each dial asks, and +switch-master closes connections to \
                  the old primary",
-    source: "redis/go-redis 00332b25: sentinel.go",
-    release: Some("go-redis, commit 00332b25"),
+    source: "redis/go-redis v9.22.0",
+    release: Some("go-redis 9.22.0"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "sentinel.go (MasterAddr): sentinel.ask sentinel.check_role",
-        "sentinel.go (masterReplicaDialer): sentinel.each_connection",
-        "sentinel.go (listen, trySwitchMaster): sentinel.on_switch",
-        "9.22.0, sentinel.go:671: keepalive",
+        "sentinel.go:961-1015: sentinel.ask sentinel.check_role",
+        "sentinel.go:647-676: sentinel.each_connection",
+        "sentinel.go:1177-1258: sentinel.on_switch",
+        "options.go:485-493: dial_timeout dial_attempts dial_backoff",
+        "options.go:518-525: command_timeout",
+        "options.go:547-552: timeout_resends",
+        "internal/internal.go:8-29: resend_delay",
+        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "pubsub.go:122: resubscribe",
+        "options.go:608-613: keepalive",
     ],
     build: || Policy {
         sentinel: Some(SentinelPolicy {
@@ -174,13 +195,17 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "S5",
     represents: "jedis with Sentinel: knows only the primary that it was told at the start, or by +switch-master",
-    source: "redis/jedis 07c99d97: SentineledConnectionProvider.java",
-    release: Some("jedis, commit 07c99d97"),
+    source: "redis/jedis v7.5.3",
+    release: Some("jedis 7.5.3"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "SentineledConnectionProvider.java (initSentinels): sentinel.ask sentinel.check_role",
-        "SentineledConnectionProvider.java (getConnection): sentinel.each_connection",
-        "SentineledConnectionProvider.java (SentinelListener): sentinel.on_switch",
+        "SentineledConnectionProvider.java:246: sentinel.ask sentinel.check_role",
+        "SentineledConnectionProvider.java:172-179: sentinel.each_connection",
+        "SentineledConnectionProvider.java:329-379: sentinel.on_switch",
+        "Protocol.java:27: dial_timeout command_timeout",
+        "DefaultCommandExecutor.java:22-26: dial_attempts timeout_resends notices_close",
+        "DefaultCommandExecutor.java:22-26: on_readonly on_transient on_loading on_masterdown",
+        "DefaultCommandExecutor.java:22-26: on_noreplicas",
     ],
     build: || Policy {
         sentinel: Some(SentinelPolicy {
@@ -197,13 +222,20 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "S6",
     represents: "lettuce's MasterReplica with Sentinel: asks five seconds after the first event",
-    source: "redis/lettuce 1241b101: masterreplica/SentinelTopologyRefresh.java",
-    release: Some("lettuce, commit 1241b101"),
+    source: "redis/lettuce 7.7.0.RELEASE",
+    release: Some("lettuce 7.7.0"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "SentinelTopologyProvider.java (getNodesAsync): sentinel.ask sentinel.check_role",
-        "SentinelConnector.java (connectAsync): sentinel.each_connection",
-        "SentinelTopologyRefresh.java (processMessage, TimedSemaphore): sentinel.on_switch",
+        "SentinelTopologyProvider.java:85-103: sentinel.ask sentinel.check_role",
+        "MasterReplicaConnectionProvider.java:272-281: sentinel.each_connection",
+        "SentinelTopologyRefresh.java:288-355: sentinel.on_switch",
+        "SocketOptions.java:37: dial_timeout",
+        "Delay.java:44-50: dial_backoff",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
+        "RedisURI.java:225: command_timeout unsent_timeout",
+        "CommandExpiryWriter.java:187-207: on_timeout",
+        "DefaultEndpoint.java:146: timeout_resends",
+        "SocketOptions.java:43, 327-331: keepalive",
     ],
     build: || Policy {
         sentinel: Some(SentinelPolicy {
@@ -220,13 +252,20 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "S7",
     represents: "redisson with Sentinel: asks each second",
-    source: "redisson/redisson 002f1932: connection/SentinelConnectionManager.java",
-    release: Some("redisson, commit 002f1932"),
+    source: "redisson/redisson redisson-4.7.0",
+    release: Some("redisson 4.7.0"),
     read: &[
-        "no CLIENT CAPA with Sentinel: capa",
-        "SentinelConnectionManager.java (checkMasterChange): sentinel.ask sentinel.check_role",
-        "SentinelConnectionManager.java (scheduleChangeCheck): refresh sentinel.each_connection",
+        "Config.java:115: capa",
+        "SentinelConnectionManager.java:515: sentinel.ask sentinel.check_role",
+        "SentinelConnectionManager.java:311-324: sentinel.each_connection",
+        "SentinelServersConfig.java:48: refresh",
         "SentinelConnectionManager.java, which subscribes to nothing: sentinel.on_switch",
+        "RedisExecutor.java:635-647: retry_budget on_readonly on_loading on_masterdown",
+        "RedisExecutor.java:635-647: on_noreplicas",
+        "RedisExecutor.java:467-483: resend_delay",
+        "BaseConfig.java:51-67: dial_timeout command_timeout dial_attempts dial_backoff",
+        "BaseConfig.java:51-67: timeout_resends",
+        "ConnectionWatchdog.java:171-198: resubscribe",
     ],
     build: || Policy {
         capa: false,
@@ -244,29 +283,49 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     name: "stackexchange-redis-sentinel",
     aliases: &[],
     id: "S7",
-    represents: "StackExchange.Redis with Sentinel: asks each second while it is not connected, and at +switch-master",
-    source: "StackExchange/StackExchange.Redis 028637de: ConnectionMultiplexer.Sentinel.cs",
+    represents: "StackExchange.Redis with Sentinel before 3.0.25: ignores a switch between \
+                 nodes that it knows, and keeps writing to the demoted one",
+    source: "StackExchange/StackExchange.Redis 028637de (after 2.5.61); 544785cf fixes it",
     release: Some("StackExchange.Redis, commit 028637de"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "ConnectionMultiplexer.Sentinel.cs (GetConfiguredMasterForService): sentinel.ask",
+        "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.ask",
         "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.check_role",
         "ConnectionMultiplexer.Sentinel.cs (OnManagedConnectionFailed): on_disconnect",
-        "ConnectionMultiplexer.Sentinel.cs (OnManagedConnectionFailed): sentinel.each_connection",
-        "ConnectionMultiplexer.Sentinel.cs (InitializeSentinel): sentinel.on_switch",
+        "ConnectionMultiplexer.Sentinel.cs:377-419: sentinel.each_connection sentinel.on_switch",
+        "DefaultOptionsProvider.cs:154: command_timeout unsent_timeout",
     ],
     build: || {
-        let (attempts, backoff) = (5, Backoff::constant(Duration::secs(1)));
-        Policy {
-            on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
-            sentinel: Some(SentinelPolicy {
-                check_role: true,
-                on_switch: Some(Duration::ZERO),
-                ..QUERY_BEFORE_CONNECT
-            }),
-            ..no_capa()
-        }
+        stackexchange(SentinelPolicy {
+            each_connection: false,
+            ..QUERY_BEFORE_CONNECT
+        })
     },
+};
+
+pub(super) const STACKEXCHANGE_3: ClientLibraryPreset = ClientLibraryPreset {
+    name: "stackexchange-redis-3-sentinel",
+    represents: "StackExchange.Redis with Sentinel since 3.0.25: asks each second while it is \
+                 not connected, and at +switch-master",
+    source: "StackExchange/StackExchange.Redis 3.1.31",
+    release: Some("StackExchange.Redis 3.1.31"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.ask",
+        "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.check_role",
+        "ConnectionMultiplexer.Sentinel.cs (OnManagedConnectionFailed): on_disconnect",
+        "ConnectionMultiplexer.Sentinel.cs:434-499: sentinel.each_connection sentinel.on_switch",
+        "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
+        "PhysicalConnection.cs:837: on_timeout",
+        "ServerEndPoint.cs:778: resubscribe",
+    ],
+    build: || {
+        stackexchange(SentinelPolicy {
+            on_switch: Some(Duration::ZERO),
+            ..QUERY_BEFORE_CONNECT
+        })
+    },
+    ..STACKEXCHANGE
 };
 
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
@@ -274,24 +333,35 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &["rueidis-sentinel"],
     id: "S5",
     represents: "valkey-go with Sentinel: dials the same address until a Sentinel announces \
-                 another",
-    source: "valkey-io/valkey-go 016fdfe4: sentinel.go",
-    release: Some("valkey-go, commit 016fdfe4"),
+                 another, and retries only reads",
+    source: "valkey-io/valkey-go v1.0.76; redis/rueidis v1.0.76",
+    release: Some("valkey-go 1.0.76"),
     read: &[
         "no CLIENT CAPA with Sentinel: capa",
-        "sentinel.go (listWatch): sentinel.ask",
-        "sentinel.go (switchTargetRetry): sentinel.check_role",
-        "sentinel.go (pick): sentinel.each_connection",
-        "sentinel.go (listWatch): sentinel.on_switch",
+        "sentinel.go:605-649: sentinel.ask sentinel.on_switch",
+        "sentinel.go:471: sentinel.check_role",
+        "sentinel.go:366-380: sentinel.each_connection",
+        "sentinel.go:80-100: retry_commands dial_attempts timeout_resends",
+        "sentinel.go:341-349: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "sentinel.go (Receive): resubscribe",
+        "retry.go:11-27: dial_backoff resend_delay",
+        "valkey.go:55: dial_timeout",
+        "valkey.go:512-513: command_timeout",
+        "pipe.go:1375-1404: on_timeout notices_close",
+        "valkey.go:509-510: keepalive",
     ],
     build: || Policy {
+        capa: false,
+        redirect: RedirectAction::Surface,
+        linger: Duration::ZERO,
+        batch: PipelineRetry::Each,
         sentinel: Some(SentinelPolicy {
             each_connection: false,
             check_role: true,
             on_switch: Some(Duration::ZERO),
             ..QUERY_BEFORE_CONNECT
         }),
-        ..no_capa()
+        ..valkey_go()
     },
 };
 
@@ -300,28 +370,27 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "S1",
     represents: "redis-rs with Sentinel: the application asks for a new connection after an error",
-    source: "redis-rs 06cb0d9d: redis/src/sentinel.rs",
-    release: Some("redis-rs, commit 06cb0d9d"),
+    source: "redis-rs/redis-rs redis-1.8.5",
+    release: Some("redis-rs 1.8.5"),
     read: &[
         "no CLIENT CAPA in its source: capa",
         "sentinel.rs (find_valid_master): sentinel.ask sentinel.check_role",
         "sentinel.rs (SentinelClient.get_connection): sentinel.each_connection",
         "sentinel.rs, which subscribes to nothing: sentinel.on_switch",
-        "1.8.5, sentinel.rs:427-445, 1344-1347: ask_over",
-        "1.8.5, sentinel.rs (find_master_address): sentinel.order",
+        "sentinel.rs:427-445, 1344-1347: ask_over",
+        "sentinel.rs (find_master_address): sentinel.order",
+        "client.rs:66-68: dial_attempts command_timeout timeout_resends notices_close",
     ],
     build: || Policy {
         ask_over: QueryConnection::New,
         on_readonly: ErrorAction::Leave,
-        dial_attempts: Some(1),
-        timeout_resends: Some(0),
         sentinel: Some(SentinelPolicy {
             ask: DiscoveryMethod::Masters,
             order: SentinelOrder::UntilConfirmed,
             check_role: true,
             ..QUERY_BEFORE_CONNECT
         }),
-        ..no_capa()
+        ..bare_connection()
     },
 };
 
@@ -344,6 +413,7 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
         "src/router/sentinel.rs:318: sentinel.each_connection sentinel.on_switch",
     ],
     build: || Policy {
+        dial_schedule: DialSchedule::PerCommand,
         on_disconnect: DisconnectAction::Rediscover {
             attempts: u32::MAX,
             backoff: FRED_WAIT,
@@ -368,15 +438,13 @@ const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
     on_switch: None,
 };
 
-/// The policy of ioredis and iovalkey, which queue commands while they reconnect, for up to 20
+/// Adds Sentinel to ioredis or iovalkey, which queue commands while they reconnect, for up to 20
 /// attempts.
-fn waiting(backoff: Backoff) -> Policy {
+fn waiting(alone: Policy) -> Policy {
+    let backoff = alone.dial_backoff;
     Policy {
-        dial_timeout: Duration::secs(10),
-        dial_backoff: backoff,
-        command_timeout: None,
-        timeout_resends: None,
-        resend_delay: backoff,
+        // Each attempt begins at a Sentinel, so `on_disconnect` has the backoff.
+        dial_schedule: DialSchedule::PerCommand,
         on_disconnect: DisconnectAction::Rediscover {
             attempts: 20,
             backoff,
@@ -386,6 +454,42 @@ fn waiting(backoff: Backoff) -> Policy {
             check_role: true,
             close_replica: true,
             ..QUERY_BEFORE_CONNECT
+        }),
+        ..alone
+    }
+}
+
+/// Sentinel's pool creates bare connections, which have a 5 s timeout and no retries whatever the
+/// defaults of the client class are.
+fn valkey_py() -> Policy {
+    Policy {
+        on_readonly: ErrorAction::Leave,
+        dial_attempts: Some(1),
+        timeout_resends: Some(0),
+        sentinel: Some(SentinelPolicy {
+            ask: DiscoveryMethod::Masters,
+            ..QUERY_BEFORE_CONNECT
+        }),
+        ..no_capa()
+    }
+}
+
+/// The library never resends a command, and asks the Sentinels each second while it cannot connect.
+fn stackexchange(sentinel: SentinelPolicy) -> Policy {
+    let limit = Some(Duration::secs(5));
+    Policy {
+        on_disconnect: DisconnectAction::Rediscover {
+            attempts: 6,
+            backoff: Backoff::constant(Duration::secs(1)),
+        },
+        resubscribe: true,
+        command_timeout: limit,
+        on_timeout: TimeoutAction::Keep,
+        unsent_timeout: limit,
+        timeout_resends: Some(0),
+        sentinel: Some(SentinelPolicy {
+            check_role: true,
+            ..sentinel
         }),
         ..no_capa()
     }

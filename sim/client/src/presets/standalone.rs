@@ -3,25 +3,27 @@
 use super::ClientLibraryPreset;
 use super::neutral::{no_capa, retry};
 use super::redirecting::valkey_go;
-use crate::policy::{Backoff, ErrorAction, KeepalivePolicy, Policy, RedirectAction, TimeoutAction};
+use crate::policy::{
+    Backoff, DialSchedule, ErrorAction, KeepalivePolicy, Policy, RedirectAction, TimeoutAction,
+};
 use rebound_engine::Duration;
 
 pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "go-redis",
     aliases: &[],
     id: "P6",
-    represents: "go-redis: no capability; READONLY and other transient errors are retried three \
-                 times at the same address",
-    source: "redis/go-redis 216593c: options.go:485-563, internal.go:8-26, error.go:128",
+    represents: "go-redis: no capability; transient errors are retried three times at the same \
+                 address, READONLY on a new connection",
+    source: "redis/go-redis v9.22.0",
     release: Some("go-redis 9.22.0"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "options.go:485-487: dial_timeout",
+        "options.go:485-493: dial_timeout dial_attempts dial_backoff",
         "options.go:518-525: command_timeout",
-        "options.go:547-564: dial_attempts timeout_resends",
-        "internal.go:8-26: dial_backoff",
-        "error.go:84-175: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-        "pubsub.go (conn, resubscribe): resubscribe",
+        "options.go:547-552: timeout_resends",
+        "internal/internal.go:8-29: resend_delay",
+        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "pubsub.go:122: resubscribe",
         "options.go:608-613: keepalive",
     ],
     build: go_redis,
@@ -29,26 +31,46 @@ pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis",
-    aliases: &["iovalkey"],
+    aliases: &[],
     id: "P6",
     represents: "ioredis: waits for a reply as long as the connection lives, and resends \
                  unanswered commands after a disconnect",
-    source: "redis/ioredis v6.0.0",
-    release: Some("ioredis 6.0.0"),
+    source: "redis/ioredis 6.2.0",
+    release: Some("ioredis 6.2.0"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "lib/redis/RedisOptions.ts:287: dial_timeout",
-        "lib/redis/RedisOptions.ts:291-296: dial_backoff",
-        "lib/redis/event_handler.ts:411-423: dial_attempts",
-        "lib/Redis.ts:523: command_timeout on_timeout unsent_timeout",
-        "lib/redis/RedisOptions.ts:329: timeout_resends",
-        "lib/redis/RedisOptions.ts:332: on_readonly on_transient on_loading on_masterdown",
-        "lib/redis/RedisOptions.ts:332: on_noreplicas",
-        "lib/redis/RedisOptions.ts:333: readonly",
-        "lib/redis/RedisOptions.ts (autoResubscribe): resubscribe",
-        "6.2.0, RedisOptions.ts (keepAlive): keepalive",
+        "built/redis/RedisOptions.js:9: dial_timeout",
+        "built/redis/RedisOptions.js:11-16: dial_backoff",
+        "built/redis/event_handler.js (closeHandler): dial_schedule dial_attempts resend_delay",
+        "built/redis/RedisOptions.js (no commandTimeout): command_timeout on_timeout",
+        "built/redis/RedisOptions.js (no commandTimeout): unsent_timeout",
+        "built/redis/RedisOptions.js:48-53: resubscribe timeout_resends readonly",
+        "built/redis/RedisOptions.js:52: on_readonly on_transient on_loading on_masterdown",
+        "built/redis/RedisOptions.js:52: on_noreplicas",
+        "built/redis/RedisOptions.js:17: keepalive",
     ],
     build: ioredis,
+};
+
+pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
+    name: "iovalkey",
+    represents: "iovalkey: like ioredis, with waits between connection attempts that grow by 50 \
+                 ms",
+    source: "valkey-io/iovalkey 0.4.0",
+    release: Some("iovalkey 0.4.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "built/redis/RedisOptions.js:9: dial_timeout",
+        "built/redis/RedisOptions.js:11-13: dial_backoff",
+        "built/redis/event_handler.js (closeHandler): dial_schedule dial_attempts resend_delay",
+        "built/redis/RedisOptions.js (no commandTimeout): command_timeout on_timeout",
+        "built/redis/RedisOptions.js (no commandTimeout): unsent_timeout",
+        "built/redis/RedisOptions.js:43-48: resubscribe timeout_resends readonly",
+        "built/redis/RedisOptions.js:47: on_readonly on_transient on_loading on_masterdown",
+        "built/redis/RedisOptions.js:47: on_noreplicas",
+    ],
+    build: iovalkey,
+    ..IOREDIS
 };
 
 pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
@@ -63,7 +85,7 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
         "Protocol.java:27: dial_timeout command_timeout",
         "DefaultCommandExecutor.java:22-26: dial_attempts timeout_resends on_readonly",
         "DefaultCommandExecutor.java:22-26: on_transient on_loading on_masterdown on_noreplicas",
-        "DefaultCommandExecutor.java:22-26: on_disconnect",
+        "DefaultCommandExecutor.java:22-26: on_disconnect notices_close",
         "Connection.java:363-373: on_timeout",
     ],
     build: jedis,
@@ -80,6 +102,7 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
         "no CLIENT CAPA in its source: capa",
         "SocketOptions.java:37: dial_timeout",
         "Delay.java:44-50: dial_backoff",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
         "RedisURI.java:225: command_timeout unsent_timeout",
         "CommandExpiryWriter.java:187-207: on_timeout",
         "DefaultEndpoint.java:146: timeout_resends",
@@ -94,17 +117,17 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "P6",
     represents: "node-redis: a command that has been sent waits for as long as the connection lives and fails with it; one that has not been sent gives up after 5 s",
-    source: "redis/node-redis redis@6.2.1",
-    release: Some("node-redis 6.2.1"),
+    source: "redis/node-redis 6.4.0: @redis/client",
+    release: Some("node-redis 6.4.0"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "packages/client/lib/client/socket.ts:107: dial_timeout",
-        "packages/client/lib/client/socket.ts:500-512: dial_backoff dial_attempts",
-        "packages/client/lib/client/commands-queue.ts:626-629: command_timeout on_timeout",
-        "packages/client/lib/defaults.ts:3: unsent_timeout",
-        "packages/client/lib/client/index.ts:1043-1044: timeout_resends",
-        "packages/client/lib/client/pub-sub.ts (resubscribe): resubscribe",
-        "6.4.0, dist/lib/client/socket.js:124-125: keepalive",
+        "dist/lib/client/socket.js:47: dial_timeout",
+        "dist/lib/client/socket.js:450-460: dial_backoff dial_attempts dial_schedule",
+        "dist/lib/client/commands-queue.js (addCommand): command_timeout on_timeout",
+        "dist/lib/defaults.js:5: unsent_timeout",
+        "dist/lib/client/index.js:688: timeout_resends",
+        "dist/lib/client/pub-sub.js:343: resubscribe",
+        "dist/lib/client/socket.js:124-125: keepalive",
     ],
     build: node_redis,
 };
@@ -120,6 +143,8 @@ pub(super) const VALKEY_GLIDE: ClientLibraryPreset = ClientLibraryPreset {
         "no CLIENT CAPA in its source: capa",
         "glide-core/src/client/types.rs:57: dial_timeout",
         "glide-core/redis-rs/redis/src/retry_strategies.rs:17-111: dial_backoff dial_attempts",
+        "glide-core/src/client/reconnecting_connection.rs (reconnect): dial_schedule",
+        "glide-core/src/pubsub/synchronizer.rs: resubscribe",
         "glide-core/src/client/mod.rs:55: command_timeout unsent_timeout",
         "glide-core/src/client/mod.rs:336: on_timeout",
         "glide-core/src/client/standalone_client.rs:759-776: timeout_resends on_readonly",
@@ -145,6 +170,9 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
         "redis/backoff.py:193-194: dial_backoff resend_delay",
         "redis/client.py:959-985: on_timeout on_disconnect on_readonly on_transient on_noreplicas",
         "redis/exceptions.py (BusyLoadingError is a ConnectionError): on_loading",
+        "redis/client.py:1326: resubscribe",
+        "redis/connection.py:4440: notices_close",
+        "redis/_defaults.py:12-33: keepalive",
     ],
     build: redis_py,
 };
@@ -158,7 +186,7 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
     release: Some("redis-rs 1.8.5"),
     read: &[
         "no CLIENT CAPA in its source: capa",
-        "redis/src/client.rs:66-68: dial_attempts command_timeout",
+        "redis/src/client.rs:66-68: dial_attempts command_timeout notices_close",
         "redis/src/connection.rs:2111: timeout_resends on_readonly on_transient on_noreplicas",
     ],
     build: bare_connection,
@@ -177,7 +205,7 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
         "src/types/config.rs:124-133: dial_backoff dial_attempts",
         "src/types/config.rs:474-488: dial_timeout timeout_resends",
         "src/types/config.rs:535-538: command_timeout",
-        "src/router/utils.rs:383-408: resend_delay on_disconnect",
+        "src/router/utils.rs:383-408: resend_delay on_disconnect dial_schedule",
         "src/router/responses.rs:282-293: on_readonly on_transient on_noreplicas",
     ],
     build: fred,
@@ -192,7 +220,7 @@ pub(super) const HIREDIS: ClientLibraryPreset = ClientLibraryPreset {
     release: Some("hiredis 0.14.1"),
     read: &[
         "no CLIENT CAPA on the wire: capa",
-        "hiredis.h:153-163: dial_attempts timeout_resends command_timeout",
+        "hiredis.h:153-163: dial_attempts timeout_resends command_timeout notices_close",
     ],
     build: bare_connection,
 };
@@ -202,32 +230,41 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "P7",
     represents: "valkey-go with the proposed detection of failovers: on READONLY it asks all nodes ROLE",
-    source: "valkey-io/valkey-go 57e4802 and pull request 142",
+    source: "valkey-io/valkey-go v1.0.76 and pull request 142",
     release: Some("valkey-go, pull request 142 (open)"),
     read: &[
         "pull request 142: capa on_readonly refresh",
-        "retry.go:11-27: dial_backoff",
+        "client.go:51-70: retry_commands dial_attempts timeout_resends",
+        "client.go:386-394: on_transient on_loading",
+        "client.go:209-229: resubscribe",
+        "retry.go:11-27: dial_backoff resend_delay",
         "valkey.go:55: dial_timeout",
         "valkey.go:512-513: command_timeout",
+        "pipe.go:1375-1404: on_timeout notices_close",
+        "valkey.go:509-510: keepalive",
     ],
     build: valkey_go_failover,
 };
 
+/// Each of the library's four attempts dials five times, 100 ms apart. The model spreads the twenty
+/// dials evenly over the same 1.7 s. After ten failures per processor the library stops dialling
+/// and fails sooner; the model does not.
 pub(super) fn go_redis() -> Policy {
-    // 10 ms + rand(10 ms · 2^n), at most 1 s.
+    // 10 ms + rand(10 ms · 2^n) from n = 1, at most 1 s.
     let backoff = Backoff {
         low: Duration::millis(10),
-        high: Duration::secs(1),
-        base: Duration::millis(20),
-        factor: 2,
-        jitter: None,
+        ..Backoff::capped(Duration::millis(30), Duration::secs(1))
     };
     let retry = retry(3, backoff);
     Policy {
         keepalive: Some(KeepalivePolicy::from_secs(30, 5, 3)),
-        dial_backoff: backoff,
-        dial_attempts: Some(4),
-        on_readonly: retry,
+        dial_backoff: Backoff::constant(Duration::millis(90)),
+        dial_attempts: Some(20),
+        resend_delay: backoff,
+        on_readonly: ErrorAction::Reconnect {
+            attempts: 3,
+            backoff,
+        },
         on_loading: Some(retry),
         on_masterdown: Some(retry),
         on_noreplicas: retry,
@@ -244,6 +281,24 @@ pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -
         base,
         factor: 2,
         jitter: Some(jitter),
+        cap: None,
+    }
+}
+
+/// After every 21st failure the library drops all queued commands; the model counts for each
+/// command. The library gives up a partly answered pipeline when the connection is lost; the model
+/// resends the rest.
+fn queueing(backoff: Backoff) -> Policy {
+    Policy {
+        dial_timeout: Duration::secs(10),
+        dial_backoff: backoff,
+        dial_attempts: Some(20),
+        dial_schedule: DialSchedule::PerNode,
+        command_timeout: None,
+        timeout_resends: None,
+        resend_delay: backoff,
+        resubscribe: true,
+        ..no_capa()
     }
 }
 
@@ -251,29 +306,27 @@ pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -
 /// (`uv__tcp_keepalive`).
 const NODE_KEEPALIVE: KeepalivePolicy = KeepalivePolicy::from_secs(30, 1, 10);
 
-/// After 20 failed attempts the library drops all queued commands. It gives up a partly answered
-/// pipeline when the connection is lost; the model resends the rest.
 pub(super) fn ioredis() -> Policy {
     Policy {
         keepalive: Some(NODE_KEEPALIVE),
-        dial_timeout: Duration::secs(10),
-        dial_backoff: doubling(
+        ..queueing(doubling(
             Duration::millis(50),
             Duration::secs(5),
             Duration::millis(200),
-        ),
-        dial_attempts: Some(20),
-        command_timeout: None,
-        timeout_resends: None,
-        resubscribe: true,
-        ..no_capa()
+        ))
     }
 }
 
+pub(super) fn iovalkey() -> Policy {
+    queueing(Backoff::linear(Duration::millis(50), Duration::secs(2)))
+}
+
+/// The library's pool tests idle connections every 30 s; the model never does.
 pub(super) fn jedis() -> Policy {
     Policy {
         dial_timeout: Duration::secs(2),
         dial_attempts: Some(1),
+        notices_close: false,
         command_timeout: Some(Duration::secs(2)),
         timeout_resends: Some(0),
         ..no_capa()
@@ -286,6 +339,7 @@ pub(super) fn lettuce() -> Policy {
         keepalive: Some(KeepalivePolicy::from_secs(13, 13, 3)),
         dial_timeout: Duration::secs(10),
         dial_backoff: doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO),
+        dial_schedule: DialSchedule::PerNode,
         command_timeout: Some(Duration::secs(60)),
         on_timeout: TimeoutAction::Keep,
         unsent_timeout: Some(Duration::secs(60)),
@@ -305,6 +359,7 @@ pub(super) fn node_redis() -> Policy {
             Duration::secs(2),
             Duration::millis(200),
         ),
+        dial_schedule: DialSchedule::PerNode,
         command_timeout: None,
         unsent_timeout: Some(Duration::secs(5)),
         timeout_resends: Some(0),
@@ -313,11 +368,10 @@ pub(super) fn node_redis() -> Policy {
     }
 }
 
-/// The library draws a wait and then caps it at 1 s. The model caps first, so its last waits are
-/// shorter.
 pub(super) fn redis_py() -> Policy {
-    let backoff = Backoff::exponential(Duration::millis(20), Duration::secs(1));
+    let backoff = Backoff::capped(Duration::millis(20), Duration::secs(1));
     Policy {
+        keepalive: Some(KeepalivePolicy::from_secs(30, 5, 3)),
         dial_backoff: backoff,
         dial_attempts: Some(11),
         timeout_resends: Some(10),
@@ -326,14 +380,16 @@ pub(super) fn redis_py() -> Policy {
             attempts: 10,
             backoff,
         }),
+        resubscribe: true,
         ..no_capa()
     }
 }
 
 /// A single connection that the application replaces before its next command if it has failed.
-fn bare_connection() -> Policy {
+pub(super) fn bare_connection() -> Policy {
     Policy {
         dial_attempts: Some(1),
+        notices_close: false,
         command_timeout: None,
         timeout_resends: Some(0),
         ..no_capa()
@@ -351,6 +407,7 @@ pub(super) fn fred() -> Policy {
     Policy {
         dial_timeout: Duration::secs(10),
         dial_backoff: FRED_WAIT,
+        dial_schedule: DialSchedule::PerNode,
         command_timeout: None,
         timeout_resends: Some(2),
         resend_delay: FRED_WAIT,
@@ -359,7 +416,7 @@ pub(super) fn fred() -> Policy {
 }
 
 /// The model omits the library's jitter of ±20%.
-fn glide() -> Policy {
+pub(super) fn glide() -> Policy {
     let limit = Some(Duration::millis(250));
     Policy {
         dial_timeout: Duration::secs(2),
@@ -368,6 +425,8 @@ fn glide() -> Policy {
             Duration::millis(3_200),
             Duration::ZERO,
         ),
+        dial_schedule: DialSchedule::PerNode,
+        resubscribe: true,
         command_timeout: limit,
         on_timeout: TimeoutAction::Keep,
         unsent_timeout: limit,

@@ -20,6 +20,8 @@ pub(crate) enum AfterBackoffAction {
     Dial,
     /// Resends after a lost connection.
     Resend,
+    /// Fails the batch, whose `unsent_timeout` has cut the backoff short.
+    TimeOut,
 }
 
 /// The state of a batch.
@@ -44,7 +46,7 @@ pub(crate) enum BatchWaitReason {
     Move,
     /// A search for the primary.
     Primary,
-    /// The first slot map refresh.
+    /// A slot map refresh.
     SlotMap,
 }
 
@@ -69,7 +71,7 @@ pub(crate) struct CommandBatch {
     pub inner_redirect: Option<Redirect>,
     /// In a cluster, true if `addr` comes from a redirect rather than the slot map.
     pub redirected: bool,
-    /// In a cluster, true if `QUERY_BEFORE_CONNECT` must precede the batch.
+    /// In a cluster, true if `ASKING` must precede the batch.
     pub asking: bool,
     /// Only [`BatchTable::set_deadline`] may make this earlier.
     pub deadline: Time,

@@ -106,6 +106,11 @@ impl SlotCache {
         Some(replicas.unwrap_or(owner))
     }
 
+    /// Returns the ranges of the latest reply to `CLUSTER SLOTS`.
+    pub(crate) fn ranges<'t>(&self, topologies: &'t ClusterSlotsReplies) -> &'t [TopologyRange] {
+        self.table.map_or(&[], |table| topologies.get(table))
+    }
+
     fn range<'t>(
         &self,
         slot: HashSlot,

@@ -62,7 +62,7 @@ fn p1_goes_back_to_the_old_primary_when_the_dial_fails() {
         "redirected again and again"
     );
     rig.down.clear();
-    rig.run(ms(60), window(ms(0)));
+    rig.run(ms(200), window(ms(0)));
     assert_eq!(rig.ended()[0].0, CommandOutcome::Served);
     assert_eq!(rig.client.primary(), NEW);
 }
@@ -187,7 +187,8 @@ fn p6_retries_readonly_at_the_same_address_or_reports_it() {
     assert_eq!(rig.ended(), [failed]);
     assert_eq!(rig.count(CommandKind::Set), 4);
     assert_eq!(rig.count(CommandKind::ClientCapa), 0);
-    assert_eq!(rig.dials(), [(ms(0), OLD)]);
+    let dialled: Vec<_> = rig.dials().iter().map(|(_, to)| *to).collect();
+    assert_eq!(dialled, [OLD; 4]);
     let mut rig = ClientRig::preset("no-capa", sets(), 1);
     rig.run(ms(5_000), readonly);
     assert_eq!(rig.ended(), [failed]);

@@ -326,10 +326,11 @@ fn tryagain_and_clusterdown_are_waited_out() {
         )
     };
     let served = vec![CommandOutcome::Served];
-    // A wait and a round trip of a millisecond each time.
+    // A wait and a round trip of a millisecond each time. ioredis first connects to the other
+    // primary. redis-py refreshes its slot map after CLUSTERDOWN, at first over a new connection.
     assert_eq!(
         times(ErrorKind::TryAgain, "ioredis-cluster"),
-        (served.clone(), vec![101; 3])
+        (served.clone(), vec![102, 101, 101])
     );
     assert_eq!(
         times(ErrorKind::TryAgain, "redis-py-cluster"),
@@ -337,16 +338,16 @@ fn tryagain_and_clusterdown_are_waited_out() {
     );
     assert_eq!(
         times(ErrorKind::ClusterDown, "redis-py-cluster"),
-        (served.clone(), vec![251; 3])
+        (served.clone(), vec![253, 252, 252])
     );
     assert_eq!(
         times(ErrorKind::ClusterDownUnbound, "ioredis-cluster"),
-        (served.clone(), vec![101; 3])
+        (served.clone(), vec![102, 101, 101])
     );
     let (outcome, waits) = times(ErrorKind::TryAgain, "go-redis-cluster");
     assert_eq!(outcome, served);
     assert!(
-        waits.iter().all(|wait| (9..=66).contains(wait)),
+        waits.iter().all(|wait| (11..=121).contains(wait)),
         "{waits:?}"
     );
     for kind in [ErrorKind::TryAgain, ErrorKind::ClusterDown] {

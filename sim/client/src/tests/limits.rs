@@ -216,6 +216,7 @@ fn waits_that_grow_exactly_differ_by_their_jitter() {
         base: Duration::millis(50),
         factor: 2,
         jitter: Some(Duration::millis(10)),
+        cap: None,
     };
     let bounds = |k| grown.bounds(k);
     let between = |low, high| (Duration::millis(low), Duration::millis(high));

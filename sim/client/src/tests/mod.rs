@@ -12,6 +12,7 @@ mod order;
 mod presets;
 mod random;
 mod refresh;
+mod retries;
 mod sentinels;
 
 use std::collections::BTreeMap;

@@ -48,10 +48,11 @@ fn p1_dials_for_every_redirect_and_lingers() {
     assert_eq!(go.linger, Duration::secs(5));
     assert_eq!(go.dial_timeout, Duration::secs(5));
     assert_eq!(go.command_timeout, Some(Duration::secs(10)));
-    assert_eq!(go.dial_backoff.bounds(0).1, Duration::micros(2));
+    assert_eq!(go.dial_backoff.bounds(0).1, Duration::micros(4));
     assert_eq!(go.dial_backoff.bounds(40).1, Duration::secs(1));
     assert_eq!(go.batch, PipelineRetry::Whole);
-    assert!(!go.stale_filter);
+    assert!(!go.stale_filter && go.resubscribe && !go.notices_close);
+    assert_eq!(go.retry_commands, RetriedCommands::Reads);
 }
 
 #[test]
@@ -100,7 +101,14 @@ fn p4_moves_commands_and_not_the_client() {
 
 #[test]
 fn p5_caps_its_hops() {
-    for (name, cap) in [("cap-1", 1), ("cap-3", 3), ("cap-5", 5), ("cap-16", 16)] {
+    for (name, cap) in [
+        ("cap-1", 1),
+        ("cap-3", 3),
+        ("jedis-moved", 4),
+        ("cap-5", 5),
+        ("redis-py-moved", 15),
+        ("cap-16", 16),
+    ] {
         assert_eq!(
             get(name),
             Policy {
@@ -115,13 +123,14 @@ fn p5_caps_its_hops() {
 fn p6_knows_no_redirects() {
     let go = get("go-redis");
     assert!(!go.capa);
-    let ErrorAction::Retry { attempts, backoff } = go.on_readonly else {
-        panic!("retries READONLY");
+    let ErrorAction::Reconnect { attempts, backoff } = go.on_readonly else {
+        panic!("retries READONLY on a new connection");
     };
     assert_eq!((attempts, backoff.low), (3, Duration::millis(10)));
     assert_eq!(backoff.bounds(20).1, Duration::secs(1));
-    assert_eq!(go.on_loading, Some(go.on_readonly));
-    assert_eq!(go.on_noreplicas, go.on_readonly);
+    assert_eq!(go.on_loading, Some(go.on_noreplicas));
+    assert_eq!(go.on_noreplicas, ErrorAction::Retry { attempts, backoff });
+    assert_eq!(go.dial_attempts, Some(20));
     assert_eq!(get("no-capa").on_readonly, ErrorAction::Surface);
     assert!(!get("no-capa").capa);
     let rediscover = get("no-capa-rediscover");
@@ -169,6 +178,10 @@ fn libraries_without_the_capability_differ_in_their_limits() {
         [waits("ioredis", 0), waits("ioredis", 9)],
         [(50, 250), (5_000, 5_200)]
     );
+    assert_eq!(
+        [waits("iovalkey", 2), waits("iovalkey", 99)],
+        [(150, 150), (2_000, 2_000)]
+    );
     assert_eq!(waits("node-redis", 9), (2_000, 2_200));
     assert_eq!(
         [waits("lettuce", 0), waits("lettuce", 20)],
@@ -201,6 +214,7 @@ fn p8_surfaces() {
         get("valkey-java-plain").command_timeout,
         Some(Duration::secs(2))
     );
+    assert_eq!(get("valkey-py").command_timeout, None);
     assert!(matches!(
         get("valkey-py-retry").application,
         SurfacedRedirectHandling::Retry { attempts: 10, .. }
@@ -230,7 +244,7 @@ fn clusters_have_presets_of_their_own() {
                 .unwrap_or_else(|error| panic!("{}: {error}", preset.name));
         }
     }
-    let second = RefreshPolicy::AtMostEvery(Duration::secs(1));
+    let second = RefreshPolicy::Within(Duration::secs(1));
     let go = cluster("valkey-go-cluster");
     assert_eq!(
         (go.on_moved, go.on_trouble, go.moved_corrects),
@@ -251,6 +265,12 @@ fn clusters_have_presets_of_their_own() {
         redis.on_moved,
         RefreshPolicy::AtMostEvery(Duration::millis(200))
     );
+    assert_eq!(redis.every, Some(Duration::secs(60)));
+    assert_eq!(
+        get("go-redis-cluster").resend_delay,
+        get("go-redis").resend_delay
+    );
+    assert_eq!(get("lettuce-6-cluster").timeout_resends, None);
     let io = cluster("ioredis-cluster");
     assert_eq!(
         (io.every, io.own_address),
@@ -331,4 +351,57 @@ fn each_citation_names_a_parameter_once() {
         read.dedup_by_key(|(_, name)| *name);
         assert_eq!(read.len(), all, "{}", preset.name);
     }
+}
+
+/// A `-moved` alias promises the redirect limit of the library's own cluster client.
+#[test]
+fn moved_aliases_have_the_limit_of_their_cluster_preset() {
+    for alias in PRESETS.iter().flat_map(|preset| preset.aliases) {
+        if let Some(library) = alias.strip_suffix("-moved") {
+            let own = get(&format!("{library}-cluster")).max_redirects;
+            assert_eq!(get(alias).max_redirects, own, "{alias}");
+        }
+    }
+}
+
+#[test]
+fn sentinel_presets_keep_the_timeouts_of_their_library() {
+    for (library, timeout) in [
+        ("valkey-go", Some(10)),
+        ("node-redis", None),
+        ("redis-rs", None),
+        ("redisson", Some(3)),
+        // Sentinel's pool bypasses the defaults of the client class.
+        ("valkey-py", Some(5)),
+    ] {
+        let policy = get(&format!("{library}-sentinel"));
+        assert_eq!(
+            policy.command_timeout,
+            timeout.map(Duration::secs),
+            "{library}"
+        );
+    }
+}
+
+#[test]
+fn libraries_have_the_same_keepalive_in_every_mode() {
+    let secs = |idle, interval, count| Some(KeepalivePolicy::from_secs(idle, interval, count));
+    for (library, keepalive) in [
+        ("go-redis", secs(30, 5, 3)),
+        ("redis-py", secs(30, 5, 3)),
+        ("valkey-go", secs(1, 15, 9)),
+        ("ioredis", secs(30, 1, 10)),
+        ("node-redis", secs(30, 1, 10)),
+        ("lettuce", secs(13, 13, 3)),
+        ("iovalkey", None),
+        ("valkey-py", None),
+        ("jedis", None),
+    ] {
+        for mode in ["", "-cluster", "-sentinel"] {
+            let name = format!("{library}{mode}");
+            assert_eq!(get(&name).keepalive, keepalive, "{name}");
+        }
+    }
+    assert_eq!(get("lettuce-6-cluster").keepalive, None);
+    assert_eq!(get("valkey-cli-cluster").keepalive, secs(15, 5, 3));
 }

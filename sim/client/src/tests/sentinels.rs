@@ -98,3 +98,76 @@ fn a_command_survives_when_the_known_primary_turns_out_to_be_a_replica() {
         assert_eq!(rig.ended().len(), 100, "{}", preset.name);
     }
 }
+
+/// Runs writes while the Sentinels name `old` for a second and then `new`. Returns the node that
+/// receives the last write.
+fn last_target(preset: &str, prepare: impl FnOnce(&mut ClientRig)) -> (Addr, ClientRig) {
+    let mut workload = busy(1, sets(), 1_000);
+    workload.pace = WorkloadPace::Closed {
+        workers: 1,
+        think: Duration::millis(100),
+    };
+    let mut rig = ClientRig::new(policy(preset).expect("known"), workload);
+    prepare(&mut rig);
+    let mut last = OLD;
+    let mut serve = |addr, command, now| {
+        if matches!(command, Command::Set(..)) {
+            last = addr;
+        }
+        match command {
+            Command::Sentinel(_) if now >= ms(1_000) => ServerResponse::Reply(named(NEW, false)),
+            _ => served(command),
+        }
+    };
+    rig.run(ms(1_000), &mut serve);
+    // A confirmed subscription counts as `+switch-master`, but reaches only an open connection.
+    let subscriptions: Vec<_> = (rig.log.iter())
+        .filter_map(|(_, effect)| match effect {
+            Effect::Send(slot, request) if matches!(request.command, Command::Subscribe(_)) => {
+                Some((*slot, request.tag))
+            }
+            _ => None,
+        })
+        .collect();
+    for (slot, tag) in subscriptions {
+        let conn = rig
+            .conns
+            .get(&slot.0)
+            .filter(|(addr, _)| rig.spec.is_sentinel(*addr));
+        if let Some(&(_, conn)) = conn {
+            rig.schedule(
+                ms(1_000),
+                Some(conn),
+                Input::Reply(slot, tag, Reply::Subscribed),
+            );
+        }
+    }
+    rig.run(ms(10_000), &mut serve);
+    (last, rig)
+}
+
+#[test]
+fn a_client_that_starts_at_a_sentinel_keeps_its_subscription() {
+    let subscribes = |preset: &&ClientLibraryPreset| {
+        let sentinel = preset.policy().sentinel;
+        sentinel.is_some_and(|policy| policy.on_switch.is_some())
+    };
+    for preset in PRESETS.iter().filter(subscribes) {
+        let (last, rig) = last_target(preset.name, |rig| rig.client.reset(rig.spec.sentinel(1)));
+        assert_eq!(
+            (last, rig.count(CommandKind::Subscribe)),
+            (NEW, 1),
+            "{}",
+            preset.name
+        );
+    }
+}
+
+#[test]
+fn stackexchange_redis_follows_a_switch_only_since_its_fix() {
+    let last = |preset| last_target(preset, |_| {}).0;
+    assert_eq!(last("stackexchange-redis-sentinel"), OLD);
+    assert_eq!(last("stackexchange-redis-3-sentinel"), NEW);
+    let unreachable = last_target("stackexchange-redis-sentinel", |rig| rig.down.push(OLD));
+    assert_eq!(unreachable.0, NEW);
+}

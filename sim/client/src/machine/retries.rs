@@ -1,0 +1,300 @@
+//! Retries after connection failures: their limits, their backoff and their target.
+
+use super::Client;
+use crate::event::CommandOutcome;
+use crate::interface::Context;
+use crate::policy::{
+    Backoff, DialSchedule, DisconnectAction, Policy, RetriedCommands, RetryTarget,
+};
+use crate::spec::ClientSpec;
+use crate::tables::batches::{AfterBackoffAction, BatchState, BatchWaitReason, CommandBatch};
+use crate::tables::pool::{ConnState, ConnectionPurpose};
+use rebound_engine::{Duration, Time};
+use rebound_server::valkey::{Addr, ErrorKind, Flags};
+
+/// A client's record of a node whose connections have failed. A new connection deletes it.
+#[derive(Copy, Clone, Debug, Hash)]
+pub(super) struct NodeOutage {
+    addr: Addr,
+    /// The number of waits so far, under [`DialSchedule::PerNode`].
+    waits: u32,
+    /// The earliest time of the next connection attempt.
+    dial_at: Time,
+    /// Idle connections that the node has closed without the library noticing.
+    unnoticed: u32,
+}
+
+/// Returns the number of a batch's next retry, counted from zero, or `None` if the policy's budget
+/// is spent. `of_its_kind` counts the earlier retries with the same cause.
+pub(super) fn next_retry(policy: &Policy, batch: &CommandBatch, of_its_kind: u32) -> Option<u32> {
+    let Some(budget) = policy.retry_budget else {
+        return Some(of_its_kind);
+    };
+    let redirects = batch.redirects * u32::from(budget.counts_redirects);
+    let spent = [batch.dial_failures, batch.resends, batch.error_retries]
+        .into_iter()
+        .fold(redirects, u32::saturating_add);
+    (spent < budget.retries).then_some(spent)
+}
+
+impl Client {
+    /// Returns true if the policy retries all unfinished commands of a batch.
+    pub(super) fn is_retried(&self, spec: &ClientSpec, batch: u16) -> bool {
+        let entry = &self.batches.table[usize::from(batch)];
+        let is_read = |place: &u32| {
+            let kind = self.in_flight[*place as usize].kind;
+            kind.flags().any(Flags::READ)
+        };
+        match spec.policy.retry_commands {
+            RetriedCommands::All => true,
+            RetriedCommands::Reads => {
+                entry.class == ConnectionPurpose::Subscriber
+                    || entry.members[entry.first..].iter().all(is_read)
+            }
+        }
+    }
+
+    /// Retries or fails a batch whose connection attempt has failed.
+    pub(super) fn on_unreachable(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        if self.is_retried(spec, batch) {
+            self.retry_dial(spec, ctx, batch);
+        } else {
+            self.fail(ctx, batch, CommandOutcome::Unreachable);
+        }
+    }
+
+    /// Counts a failed connection attempt, and schedules the next one if the limits allow it.
+    pub(super) fn retry_dial(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        let policy = &spec.policy;
+        let entry = self.batches.at(batch);
+        entry.state = BatchState::Idle;
+        entry.redirected = false;
+        entry.asking = false;
+        entry.cause = CommandOutcome::Unreachable;
+        let retry = next_retry(policy, entry, entry.dial_failures);
+        entry.dial_failures = entry.dial_failures.saturating_add(1);
+        let failures = entry.dial_failures;
+        let Some(retry) = retry.filter(|_| policy.dial_attempts.is_none_or(|most| failures < most))
+        else {
+            return self.fail(ctx, batch, CommandOutcome::Unreachable);
+        };
+        let backoff = match (policy.on_disconnect, policy.sentinel) {
+            // A Sentinel may keep naming a dead node, so every search would succeed. Count failed
+            // dials instead.
+            (DisconnectAction::Rediscover { attempts, backoff }, Some(_)) => {
+                if failures >= attempts {
+                    return self.fail(ctx, batch, CommandOutcome::Unreachable);
+                }
+                let addr = self.batches.at(batch).addr;
+                self.distrust_primary(addr);
+                backoff
+            }
+            (DisconnectAction::Redial | DisconnectAction::Rediscover { .. }, _) => {
+                if self.try_rediscover(spec, ctx, batch, CommandOutcome::Unreachable) {
+                    return;
+                }
+                match policy.dial_schedule {
+                    DialSchedule::PerCommand => policy.dial_backoff,
+                    // The batch waits in `wait_out_outage`.
+                    DialSchedule::PerNode => Backoff::NONE,
+                }
+            }
+        };
+        let wait = backoff.wait(retry, "dial-wait", ctx);
+        self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Dial);
+    }
+
+    /// Sleeps before a retry, at most until the batch's `unsent_timeout`.
+    pub(super) fn back_off(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        wait: Duration,
+        next: AfterBackoffAction,
+    ) {
+        let deadline = spec
+            .policy
+            .unsent_deadline(self.batches.at(batch).issued_at);
+        if wait > Duration::ZERO && ctx.now + wait >= deadline {
+            let left = deadline.since(ctx.now);
+            self.sleep(spec, ctx, batch, left, AfterBackoffAction::TimeOut);
+        } else {
+            self.sleep(spec, ctx, batch, wait, next);
+        }
+    }
+
+    /// Resends or fails a batch whose connection closed before all replies arrived.
+    pub(super) fn on_interrupted(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        cause: CommandOutcome,
+    ) {
+        let policy = &spec.policy;
+        let entry = self.batches.at(batch);
+        entry.deadline = Time::NEVER;
+        if entry.each && !entry.transaction {
+            entry.first += entry.received as usize;
+        }
+        let resends = entry.resends;
+        let retry = next_retry(policy, entry, resends).filter(|_| {
+            policy.timeout_resends.is_none_or(|most| resends < most) && self.is_retried(spec, batch)
+        });
+        let Some(retry) = retry else {
+            return self.fail(ctx, batch, cause);
+        };
+        let wait = policy.resend_delay.wait(retry, "resend-wait", ctx);
+        let entry = self.batches.at(batch);
+        entry.resends = resends.saturating_add(1);
+        entry.cause = cause;
+        self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Resend);
+    }
+
+    /// Resends an interrupted batch, after a search for the primary if the policy asks for one.
+    pub(super) fn resend(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        let entry = self.batches.at(batch);
+        let (cause, class, addr) = (entry.cause, entry.class, entry.addr);
+        if spec.policy.sentinel.is_some_and(|policy| policy.redial) {
+            self.connection_to(spec, ctx, class, addr);
+        }
+        if !self.try_rediscover(spec, ctx, batch, cause) {
+            self.retry(spec, ctx, batch);
+        }
+    }
+
+    /// Dispatches a batch again after a failure, to the node that the policy retries at.
+    pub(super) fn retry(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        let target = spec.policy.cluster.as_ref().map(|policy| policy.retry_at);
+        let entry = self.batches.at(batch);
+        let failed = entry.addr;
+        let is_migrating = entry.cause == CommandOutcome::Error(ErrorKind::TryAgain);
+        let detour = match target {
+            None | Some(RetryTarget::Owner) => None,
+            Some(RetryTarget::RefreshedOwner) if is_migrating => None,
+            Some(RetryTarget::RefreshedOwner) => {
+                self.batches.at(batch).deadline = Time::NEVER;
+                self.batches.park(batch, BatchWaitReason::SlotMap);
+                self.clear_results(batch);
+                return self.ensure_refresh(spec, ctx);
+            }
+            Some(RetryTarget::AnyPrimary) => self.random_primary(ctx),
+            Some(RetryTarget::OtherNode) => self.random_other_node(ctx, failed),
+        };
+        if let Some(addr) = detour {
+            let entry = self.batches.at(batch);
+            entry.addr = addr;
+            entry.redirected = true;
+        }
+        self.dispatch(spec, ctx, batch);
+    }
+
+    /// Holds back or interrupts a batch whose node has an outage. Returns true if it did.
+    #[inline]
+    pub(super) fn wait_out_outage(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+    ) -> bool {
+        let entry = self.batches.at(batch);
+        let (class, addr) = (entry.class, entry.addr);
+        let Some(index) = self.outages.iter().position(|outage| outage.addr == addr) else {
+            return false;
+        };
+        if self.has_ready_connection(addr) {
+            return false;
+        }
+        let outage = &mut self.outages[index];
+        if outage.unnoticed > 0 && class == ConnectionPurpose::Shared {
+            outage.unnoticed -= 1;
+            self.clear_results(batch);
+            self.batches.at(batch).received = 0;
+            self.on_interrupted(spec, ctx, batch, CommandOutcome::Disconnected);
+            return true;
+        }
+        let dial_at = outage.dial_at;
+        if dial_at <= ctx.now {
+            return false;
+        }
+        self.clear_results(batch);
+        self.back_off(
+            spec,
+            ctx,
+            batch,
+            dial_at.since(ctx.now),
+            AfterBackoffAction::Dial,
+        );
+        true
+    }
+
+    fn has_ready_connection(&self, addr: Addr) -> bool {
+        let mut pool = self.conns.pooled();
+        pool.any(|(_, conn)| conn.addr == addr && conn.state == ConnState::Ready)
+    }
+
+    /// Records that the peer or the network has closed the connection in `slot`.
+    pub(super) fn record_close(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        if !self.conns.is_used(slot) {
+            return;
+        }
+        let policy = &spec.policy;
+        let conn = self.conns.at(slot);
+        let addr = conn.addr;
+        let is_for_commands = conn.class == ConnectionPurpose::Shared && !spec.is_sentinel(addr);
+        if !is_for_commands || conn.abandoned || conn.state != ConnState::Ready {
+            return;
+        }
+        if !policy.notices_close && conn.is_idle() {
+            self.outage(addr).unnoticed += 1;
+        }
+        if policy.dial_schedule == DialSchedule::PerNode && policy.resend_delay != Backoff::NONE {
+            let wait = policy.resend_delay.wait(0, "resend-wait", ctx);
+            let outage = self.outage(addr);
+            outage.waits = 1;
+            outage.dial_at = ctx.now + wait;
+        }
+    }
+
+    /// Starts a node's next backoff after a failed connection attempt, unless one is running.
+    pub(super) fn record_failed_dial(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        addr: Addr,
+    ) {
+        if spec.policy.dial_schedule == DialSchedule::PerCommand || spec.is_sentinel(addr) {
+            return;
+        }
+        let outage = self.outage(addr);
+        if outage.dial_at <= ctx.now {
+            let wait = spec
+                .policy
+                .dial_backoff
+                .wait(outage.waits, "dial-wait", ctx);
+            outage.waits = outage.waits.saturating_add(1);
+            outage.dial_at = ctx.now + wait;
+        }
+    }
+
+    /// Deletes the record of a node's outage.
+    pub(super) fn end_outage(&mut self, addr: Addr) {
+        self.outages.retain(|outage| outage.addr != addr);
+    }
+
+    /// Returns the record of a node's outage, creating it if necessary.
+    fn outage(&mut self, addr: Addr) -> &mut NodeOutage {
+        let known = self.outages.iter().position(|outage| outage.addr == addr);
+        let index = known.unwrap_or_else(|| {
+            self.outages.push(NodeOutage {
+                addr,
+                waits: 0,
+                dial_at: Time::ZERO,
+                unnoticed: 0,
+            });
+            self.outages.len() - 1
+        });
+        &mut self.outages[index]
+    }
+}

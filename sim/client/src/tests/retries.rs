@@ -1,0 +1,154 @@
+//! Retries after connection failures: which commands, how often, when and where.
+
+use super::*;
+
+fn gets() -> CommandMix {
+    CommandMix {
+        get: 1,
+        ..CommandMix::default()
+    }
+}
+
+fn outcomes(rig: &ClientRig) -> Vec<CommandOutcome> {
+    rig.ended().iter().map(|(outcome, ..)| *outcome).collect()
+}
+
+/// Runs one command of a preset against `old`, which refuses connections for `millis`.
+fn through_outage(preset: &str, mix: CommandMix, millis: u64) -> ClientRig {
+    let mut rig = ClientRig::preset(preset, mix, 1);
+    rig.down.push(OLD);
+    rig.run(ms(millis), |_, command, _| served(command));
+    rig.down.clear();
+    rig.run(ms(millis + 10_000), |_, command, _| served(command));
+    rig
+}
+
+#[test]
+fn valkey_go_retries_reads_without_limit_and_writes_never() {
+    let outcome = |mix| outcomes(&through_outage("valkey-go", mix, 60_000));
+    assert_eq!(outcome(gets()), [CommandOutcome::Served]);
+    assert_eq!(outcome(sets()), [CommandOutcome::Unreachable]);
+    let loading = CommandOutcome::Error(ErrorKind::Loading);
+    for (trouble, of_write) in [
+        (ServerResponse::Hangs, CommandOutcome::Disconnected),
+        (error(ErrorKind::Loading), loading),
+    ] {
+        for (mix, expected) in [(gets(), CommandOutcome::Served), (sets(), of_write)] {
+            let mut rig = ClientRig::preset("valkey-go", mix, 1);
+            rig.run(ms(40_000), |_, command, now| {
+                if command != Command::ClientCapa && now < ms(30_000) {
+                    trouble
+                } else {
+                    served(command)
+                }
+            });
+            assert_eq!(outcomes(&rig), [expected], "{trouble:?}");
+        }
+    }
+}
+
+#[test]
+fn go_redis_outlasts_an_outage_of_a_second_but_not_of_two() {
+    let outcome = |millis| outcomes(&through_outage("go-redis", sets(), millis));
+    assert_eq!(outcome(1_000), [CommandOutcome::Served]);
+    assert_eq!(outcome(2_000), [CommandOutcome::Unreachable]);
+}
+
+#[test]
+fn go_redis_closes_every_connection_that_answers_readonly() {
+    let mut rig = ClientRig::preset("go-redis", sets(), 1);
+    rig.run(ms(5_000), |_, _, _| error(ErrorKind::ReadOnly));
+    assert_eq!((rig.dials().len(), rig.open()), (4, 0));
+}
+
+#[test]
+fn a_budget_is_shared_by_redirects_and_errors() {
+    let mut rig = ClientRig::preset("valkey-java", sets(), 1);
+    let mut sends = 0;
+    rig.run(ms(20_000), |addr, command, _| {
+        if command == Command::ClientCapa {
+            return served(command);
+        }
+        sends += 1;
+        if sends % 2 == 0 {
+            ServerResponse::Hangs
+        } else {
+            redirect(other(addr))
+        }
+    });
+    assert_eq!((sends, outcomes(&rig)), (5, vec![CommandOutcome::Redirect]));
+}
+
+#[test]
+fn a_backoff_per_node_outlives_the_commands_that_time_out() {
+    let mut rig = ClientRig::preset("valkey-glide", sets(), 40);
+    rig.down.push(OLD);
+    rig.run(ms(20_000), |_, command, _| served(command));
+    assert_eq!(outcomes(&rig), [CommandOutcome::TimedOut; 40]);
+    // After waits of 0.2, 0.4, 0.8, 1.6, 3.2 and 3.2 s, within the 10 s of the commands.
+    assert_eq!(rig.dials().len(), 7);
+}
+
+#[test]
+fn an_unnoticed_close_interrupts_the_next_command() {
+    for (preset, second) in [
+        ("jedis", CommandOutcome::Disconnected),
+        ("redis-py", CommandOutcome::Served),
+    ] {
+        let mut workload = busy(1, sets(), 3);
+        workload.pace = WorkloadPace::Closed {
+            workers: 1,
+            think: Duration::secs(100),
+        };
+        let mut rig = ClientRig::new(policy(preset).expect("known"), workload);
+        rig.run(ms(10), |_, command, _| served(command));
+        rig.schedule(ms(10), None, Input::Closed(ConnSlot(0), CloseReason::Fin));
+        rig.run(ms(10_000_000), |_, command, _| served(command));
+        assert_eq!(
+            outcomes(&rig),
+            [CommandOutcome::Served, second, CommandOutcome::Served]
+        );
+    }
+}
+
+#[test]
+fn a_cap_cuts_the_draw_and_not_its_range() {
+    let backoff = policy("redis-py").expect("known").dial_backoff;
+    assert_eq!(backoff.bounds(9), (Duration::ZERO, Duration::secs(1)));
+    let dials = through_outage("redis-py", sets(), 10_000).dials();
+    let waits: Vec<_> = dials
+        .windows(2)
+        .map(|pair| pair[1].0.since(pair[0].0 + RTT))
+        .collect();
+    assert_eq!(waits.iter().max(), Some(&Duration::secs(1)));
+}
+
+/// `new` has died and `old` has taken over its slots, which the client's slot map does not show.
+#[test]
+fn cluster_clients_differ_in_where_they_retry() {
+    for (preset, recovers) in [
+        ("go-redis-cluster", false),
+        ("redis-rs-cluster", false),
+        ("jedis-cluster", true),
+        ("glide-cluster", true),
+        ("ioredis-cluster", true),
+    ] {
+        let mut rig = ClientRig::preset(preset, sets(), 10);
+        let after = rig.topologies.intern(halves(OLD, OLD));
+        rig.down.push(NEW);
+        let mut maps = 0;
+        rig.run(ms(50_000), |_, command, _| {
+            maps += u32::from(command == Command::ClusterSlots);
+            if command == Command::ClusterSlots && maps > 1 {
+                ServerResponse::Reply(Reply::Topology(after))
+            } else {
+                served(command)
+            }
+        });
+        assert_eq!(
+            outcomes(&rig) == [CommandOutcome::Served; 10],
+            recovers,
+            "{preset}"
+        );
+    }
+}
