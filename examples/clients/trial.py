@@ -18,6 +18,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 PYTHON = "target/python/bin/python"
 VALKEY_PY = f"{PYTHON} python/valkey_py.py"
+JAVA = "java -XX:TieredStopAtLevel=1 -cp target/java:target/java/*"
 
 SEEDS = range(1, 21)
 COUNT_TOLERANCE = 0.25
@@ -45,8 +46,17 @@ LIBRARIES = [
     Library("fred", "fred", ALL, "target/debug/fred"),
     Library("hiredis", "hiredis", [STANDALONE], "target/hiredis"),
 ]
+# These join the trial once they are built by hand, as README.md describes.
+OPTIONAL = {
+    "target/go-redis": Library("go-redis", "go-redis", ALL, "target/go-redis"),
+    "target/valkey-go": Library("valkey-go", "valkey-go", ALL, "target/valkey-go"),
+    "target/java/JedisExample.class": Library("jedis", "jedis", ALL, f"{JAVA} JedisExample"),
+}
 
-Failover = collections.namedtuple("Failover", "scenario behaviour mode start")
+# A variant of a scenario has a name, and replaces some of the scenario's fields.
+Failover = collections.namedtuple(
+    "Failover", "scenario behaviour mode start variant changes", defaults=("", {})
+)
 PLANNED = [
     Failover("clean-failover", "8.0.1", STANDALONE, "old"),
     Failover("handover-slow", "8.0.0-rc1", STANDALONE, "old"),
@@ -55,9 +65,39 @@ PLANNED = [
     Failover("cluster-failover", "8.0.1", CLUSTER, "b"),
     Failover("sentinel-coordinated", "8.0.1", SENTINEL, "old"),
 ]
+
+
+def restart(seconds: int) -> Failover:
+    """A lone server that crashes, and is back with its data after this long."""
+    changes = {
+        "live": False,
+        "nodes": [{"name": "old"}],
+        "config": {"persistence": "everything"},
+        "timeline": [{"at": "3s", "do": {"crash": {"node": "old", "restart_after": f"{seconds}s"}}}],
+        "phases": {"faults_until": f"{seconds + 4}s", "load_until": f"{seconds + 9}s"},
+    }
+    return Failover("clean-failover", "8.0.1", STANDALONE, "old", f"restart after {seconds} s", changes)
+
+
+# Three seconds leave a library time to start.
+LATE_CRASH = {"timeline": [{"at": "3s", "do": {"crash": {"node": "a"}}}]}
+LONG_LOAD = {"phases": {"faults_until": "4s", "load_until": "33s"}}
 CRASHES = [
-    Failover("cluster-primary-crash", "8.0.1", CLUSTER, "b"),
-    Failover("sentinel-classic-crash", "8.0.1", SENTINEL, "old"),
+    restart(1),
+    restart(20),
+    Failover(
+        "cluster-primary-crash", "8.0.1", CLUSTER, "b", "node timeout 2 s",
+        LATE_CRASH | {"phases": {"faults_until": "4s", "load_until": "14s"}},
+    ),
+    Failover(
+        "cluster-primary-crash", "8.0.1", CLUSTER, "b", "node timeout 15 s",
+        LATE_CRASH | LONG_LOAD | {"config": {"cluster-node-timeout": "15s"}},
+    ),
+    Failover("sentinel-classic-crash", "8.0.1", SENTINEL, "old", "down after 5 s"),
+    Failover(
+        "sentinel-classic-crash", "8.0.1", SENTINEL, "old", "down after 20 s",
+        LONG_LOAD | {"sentinel": {"down_after": "20s"}},
+    ),
 ]
 
 
@@ -75,7 +115,9 @@ class Case:
     preset: str
 
     def __str__(self):
-        return f"{self.library.name} | {self.failover.scenario} {self.failover.behaviour}"
+        failover = self.failover
+        name = f"{failover.scenario} {failover.behaviour}"
+        return f"{self.library.name} | {failover.variant or name}"
 
     def scenario(self):
         """The scenario with one client that does what the examples do."""
@@ -89,7 +131,7 @@ class Case:
             "workload": {"keys": 1000, "mix": {"get": 1, "set": int(writes)}},
         }
         changes = {"behaviour": self.failover.behaviour, "clients": [client]}
-        return json.loads(path.read_text()) | changes
+        return json.loads(path.read_text()) | self.failover.changes | changes
 
     def rebound(self, command, seed, *options):
         with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
@@ -105,12 +147,12 @@ class Case:
 
     def run_preset(self, seed):
         run = json.loads(self.rebound("run", seed).stdout)
-        trace = self.rebound("replay", seed, "--all", "--kind=connection").stdout
+        trace = self.rebound("replay", seed, "--all", "--kind=connection,command").stdout
+        events = [event for event in map(json.loads, trace.splitlines()) if event["who"] == "app/0"]
         connections = sum(
-            event["who"] == "app/0" and bool(re.match("is connected to (?!sentinel)", event["words"]))
-            for event in map(json.loads, trace.splitlines())
+            bool(re.match("is connected to (?!sentinel)", event["words"])) for event in events
         )
-        outage = max(run["groups"][0][kind]["longest_outage_ns"] for kind in ("reads", "writes"))
+        outage = longest_outage(events)
         return figures(run["hops"]["total"], run["errors"], connections, round(outage / 1e6))
 
     def run_library(self, seed):
@@ -121,7 +163,9 @@ class Case:
             raise Failed(f"the example printed no result: {ended.stderr!r}")
         seen, wire = json.loads(line[0]), json.loads(ended.stdout)
         connections = sum(client["connections"] for client in wire["clients"])
-        found = figures(wire["run"]["hops"]["total"], seen["errors"], connections, seen["outage_ms"])
+        # `serve` cannot infer a hop to a dead node, so count the redirects that did not surface.
+        hops = followed(seen, wire) if self.failover in CRASHES else wire["run"]["hops"]["total"]
+        found = figures(hops, seen["errors"], connections, seen["outage_ms"])
         return found, list(mistakes_of_serve(seen, wire, self.failover))
 
 
@@ -132,6 +176,28 @@ def figures(hops, errors, connections, outage):
         "connections": {"": connections},
         "outage": {"ms": outage},
     }
+
+
+def longest_outage(events: list) -> int:
+    """A client's longest outage in nanoseconds, as the examples measure it.
+
+    Rebound's own figure is per shard, but an application does not know the shard of a key.
+    """
+    longest, waiting_since = 0, {}
+    for event in events:
+        if issued := re.match(r"issues (GET|SET) ", event["words"]):
+            waiting_since.setdefault(issued[1], event["at_ns"])
+        elif ended := re.match(r"(GET|SET) #.* after it was issued", event["words"]):
+            longest = max(longest, event["at_ns"] - waiting_since[ended[1]])
+            if " is served" in ended[0]:
+                del waiting_since[ended[1]]
+    return longest
+
+
+def followed(seen: dict, wire: dict) -> int:
+    """The number of redirects that a library received and did not report to the application."""
+    redirects = sum(client["redirects"] for client in wire["clients"])
+    return redirects - seen["errors"].get("REDIRECT", 0)
 
 
 def mistakes_of_serve(seen, wire, failover):
@@ -147,8 +213,7 @@ def mistakes_of_serve(seen, wire, failover):
     # A command that failed in one of these ways may have had any reply.
     hidden = sum(seen["errors"].get(code, 0) for code in NOT_ON_THE_WIRE)
     if failover not in CRASHES:  # The wire does not show a hop to a dead node.
-        redirects = sum(client["redirects"] for client in wire["clients"])
-        counts["hops"] = run["hops"]["total"], redirects - seen["errors"].get("REDIRECT", 0)
+        counts["hops"] = run["hops"]["total"], followed(seen, wire)
     for name, (inferred, actual) in counts.items():
         if not actual <= inferred <= actual + hidden:
             yield f"serve counts {inferred} {name}, the application {actual}"
@@ -218,9 +283,15 @@ def parse_arguments():
 def main():
     options = parse_arguments()
     program = options.rebound.resolve()
+    libraries = list(LIBRARIES)
+    for built, library in OPTIONAL.items():
+        if (HERE / built).exists():
+            libraries.append(library)
+        else:
+            print(f"{library.name} is left out: {built} has not been built.")
     cases = [
         Case(program, library, failover, options.preset or library.preset + failover.mode)
-        for library in LIBRARIES
+        for library in libraries
         for failover in (CRASHES if options.crashes else PLANNED)
         if failover.mode in library.modes
     ]

@@ -14,7 +14,7 @@ const CODES = {
   CLUSTERDOWN: /CLUSTERDOWN/,
   REDIRECT: /MOVED/,
   TIMEOUT: /Timeout/,
-  UNREACHABLE: /ECONNREFUSED|MaxRetries|Too many Cluster redirections/,
+  UNREACHABLE: /ECONNREFUSED|no valid master|MaxRetries|Too many Cluster redirections/,
   DISCONNECTED: /ECONNRESET|EPIPE|closed|Disconnects/,
 };
 

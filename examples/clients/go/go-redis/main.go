@@ -1,0 +1,43 @@
+// go-redis in a failover of `rebound serve`.
+package main
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redis/go-redis/v9"
+
+	"clients/application"
+)
+
+const name = "go-redis"
+
+func connect() redis.UniversalClient {
+	switch application.Setting("MODE") {
+	case "cluster":
+		nodes := []string{application.Node()}
+		return redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodes, ClientName: name})
+	case "sentinel":
+		return redis.NewFailoverClient(&redis.FailoverOptions{
+			SentinelAddrs: application.Sentinels(),
+			MasterName:    application.Setting("SERVICE"),
+			ClientName:    name,
+		})
+	default:
+		return redis.NewClient(&redis.Options{Addr: application.Node(), ClientName: name})
+	}
+}
+
+func main() {
+	ctx, client := context.Background(), connect()
+	defer client.Close()
+	application.Run(
+		func(key string) error { return client.Set(ctx, key, "value", 0).Err() },
+		func(key string) error {
+			if err := client.Get(ctx, key).Err(); !errors.Is(err, redis.Nil) {
+				return err
+			}
+			return nil
+		},
+	)
+}
