@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
+use crate::config;
 use crate::draw::Draw;
 use crate::network::ends;
 use crate::servers::{RandomServers, Topology};
@@ -82,7 +83,9 @@ fn item(
         _ => fault(servers, draw),
     };
     let mut lasts = draw.between(1, 500);
-    if (servers.backend, servers.kind) == (ScenarioBackend::RealServers, Topology::Cluster) {
+    if (servers.backend, servers.kind) == (ScenarioBackend::RealServers, Topology::Cluster)
+        || servers.backend == ScenarioBackend::Hosted
+    {
         // Long enough to exceed the node timeout, so that other nodes consider it failed.
         lasts *= 8;
     }
@@ -173,7 +176,7 @@ fn fault(servers: &RandomServers, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let ends = ends(servers, draw);
     let kinds: &[&str] = match servers.backend {
-        ScenarioBackend::Model => &FAULTS,
+        ScenarioBackend::Model | ScenarioBackend::Hosted => &FAULTS,
         ScenarioBackend::RealServers => {
             &["cut", "clog", "spike", "reset", "refuse", "pause", "crash"]
         }
@@ -294,6 +297,7 @@ fn command(servers: &RandomServers, draw: &mut Draw) -> String {
     let topology_command = topology_command(servers, node, draw);
     match draw.between(0, 15) {
         0..5 => topology_command,
+        15 if servers.backend == ScenarioBackend::Hosted => config::command(servers.kind, draw),
         15 => config_set(draw),
         5 => format!("CLIENT PAUSE {ms} WRITE"),
         6 => format!("CLIENT PAUSE {ms}"),

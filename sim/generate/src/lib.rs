@@ -5,7 +5,8 @@
 //! library, command, action and trigger. Behaviours, remedies, policies and checks come from the
 //! model's own lists, so a new one is covered as soon as it exists.
 //!
-//! [`drivable`] scenarios can also run on real servers, and [`smallest`] minimises a scenario.
+//! [`hosted`] scenarios can also run on real servers in virtual time, and [`drivable`] ones in real
+//! time. [`smallest`] minimises a scenario.
 //!
 //! The same seed always gives the same scenario. Each part has its own random stream, so that
 //! adding a kind of client leaves a seed's servers and faults unchanged.
@@ -19,11 +20,13 @@
 mod actions;
 mod clients;
 mod compat;
+mod config;
 mod draw;
 mod network;
 pub mod parts;
 mod servers;
 mod smallest;
+mod stress;
 pub mod swarm;
 mod times;
 
@@ -47,12 +50,22 @@ pub fn drivable(seed: u64) -> Value {
     generate(seed, ScenarioBackend::RealServers)
 }
 
+/// Returns a scenario for comparing the model with real servers in virtual time. A node's
+/// `behaviour` names the release that it should run.
+pub fn hosted(seed: u64) -> Value {
+    let mut scenario = generate(seed, ScenarioBackend::Hosted);
+    stress::add(&mut scenario, seed);
+    scenario
+}
+
 /// The backend that a scenario is generated for.
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum ScenarioBackend {
     Model,
-    /// Only features that real servers support.
+    /// Only features that real servers support in real time.
     RealServers,
+    /// Real servers in virtual time, which have the model's network and faults.
+    Hosted,
 }
 
 fn generate(seed: u64, backend: ScenarioBackend) -> Value {
@@ -68,7 +81,7 @@ fn generate(seed: u64, backend: ScenarioBackend) -> Value {
     scenario["clients"] = clients::groups(&servers, &mut draw("clients"));
     scenario["timeline"] = actions::timeline(&servers, times, &mut draw("timeline"));
     // A live run is compared with many model runs, so its faults must not depend on the seed.
-    if backend == ScenarioBackend::Model
+    if backend != ScenarioBackend::RealServers
         && let Some(faults) = actions::faults(&servers, times, &mut draw("faults"))
     {
         scenario["faults"] = faults;

@@ -12,18 +12,18 @@ pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value>
         return None;
     }
     let mut network = json!({});
-    let for_the_model = servers.backend == ScenarioBackend::Model;
+    let is_simulated = servers.backend != ScenarioBackend::RealServers;
     if draw.once_in(2) {
         network["latency"] = latency(servers.backend, draw);
     }
-    if for_the_model && draw.once_in(3) {
+    if is_simulated && draw.once_in(3) {
         network["loss_ppm"] = json!(draw.entry(&[100, 5_000, 60_000]));
     }
     let paths: Vec<Value> = (0..draw.between(0, 2))
         .map(|_| path(servers, draw))
         .collect();
     network["paths"] = Value::Array(paths);
-    if for_the_model && draw.once_in(4) {
+    if is_simulated && draw.once_in(4) {
         let tcp = json!({
             "rto_min": draw.span(1, 400),
             "syn_timeout": draw.span(100, 1_500),
@@ -61,7 +61,7 @@ fn path(servers: &RandomServers, draw: &mut Draw) -> Value {
     if draw.once_in(3) {
         let latency = latency(servers.backend, draw);
         path["backward"] = match servers.backend {
-            ScenarioBackend::Model => {
+            ScenarioBackend::Model | ScenarioBackend::Hosted => {
                 json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)})
             }
             ScenarioBackend::RealServers => json!({"latency": latency}),

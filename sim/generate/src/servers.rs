@@ -37,11 +37,13 @@ pub(crate) struct RandomServers {
 impl RandomServers {
     pub(crate) fn draw(backend: ScenarioBackend, draw: &mut Draw) -> RandomServers {
         let kind = match (backend, draw.between(0, 9)) {
-            (ScenarioBackend::RealServers, 0..8) | (ScenarioBackend::Model, 0..6) => {
-                Topology::Standalone
-            }
-            (ScenarioBackend::RealServers, _) | (ScenarioBackend::Model, 6..8) => Topology::Cluster,
-            (ScenarioBackend::Model, _) => Topology::Sentinel,
+            (ScenarioBackend::RealServers, 0..8)
+            | (ScenarioBackend::Model, 0..6)
+            | (ScenarioBackend::Hosted, 0..5) => Topology::Standalone,
+            (ScenarioBackend::RealServers, _)
+            | (ScenarioBackend::Model, 6..8)
+            | (ScenarioBackend::Hosted, 5..8) => Topology::Cluster,
+            (ScenarioBackend::Model | ScenarioBackend::Hosted, _) => Topology::Sentinel,
         };
         let nodes = match kind {
             Topology::Standalone | Topology::Sentinel => standalone(backend, draw),
@@ -55,6 +57,7 @@ impl RandomServers {
                 config(kind, draw)
             }
             ScenarioBackend::RealServers => Some(real_config(kind, draw)),
+            ScenarioBackend::Hosted => Some(crate::config::shared(kind, draw)),
         };
         if let Some(config) = config {
             shared["config"] = config;
@@ -136,6 +139,8 @@ fn cluster(backend: ScenarioBackend, draw: &mut Draw) -> Vec<RandomNode> {
     let shards = match backend {
         ScenarioBackend::Model => draw.between(1, 4),
         ScenarioBackend::RealServers => draw.between(2, 4),
+        // Automatic failover needs three.
+        ScenarioBackend::Hosted => *draw.entry(&[1, 2, 3, 3, 3, 4]),
     } as usize;
     let mut nodes: Vec<RandomNode> = (0..shards).map(|place| one(place, None, draw)).collect();
     for shard in 0..shards {
@@ -166,6 +171,10 @@ fn node(
             && let Some(config) = config(kind, draw)
         {
             overrides["config"] = config;
+        }
+    } else if backend == ScenarioBackend::Hosted {
+        if draw.once_in(6) {
+            overrides["config"] = Value::Object(crate::config::settings(kind, draw));
         }
     } else if kind == Topology::Standalone && draw.once_in(6) {
         overrides["config"] = real_config(kind, draw);

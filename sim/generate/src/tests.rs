@@ -28,6 +28,24 @@ fn drivable_scenarios_are_supported_by_real_servers() {
 }
 
 #[test]
+fn hosted_scenarios_are_valid_and_have_every_stress() {
+    let mut texts = String::new();
+    for seed in 0..1_000 {
+        let text = super::hosted(seed).to_string();
+        if let Err(error) = rebound_sim::scenario::parse(&text, "random.json") {
+            panic!("seed {seed}: {error}\n{text}");
+        }
+        texts += &text;
+    }
+    let fields = ["cluster", "sentinel", "faults", "behaviour", "slots"];
+    let stresses = super::stress::STRESSES.map(|(name, _)| name);
+    let fields = fields.map(|field| format!("\"{field}\":"));
+    for wanted in fields.iter().map(String::as_str).chain(stresses) {
+        assert!(texts.contains(wanted), "never drawn: {wanted}");
+    }
+}
+
+#[test]
 fn the_same_seed_gives_the_same_scenario() {
     assert_eq!(scenario(5), scenario(5));
     let texts: BTreeSet<String> = (0..100).map(|seed| scenario(seed).to_string()).collect();

@@ -21,16 +21,25 @@ impl RunPhaseTimes {
             // Long enough that the harness's polling delay is small in comparison.
             (ScenarioBackend::RealServers, Topology::Cluster) => draw.between(4_000, 7_000),
             (ScenarioBackend::RealServers, _) => draw.between(2_000, 3_500),
+            // Long enough for timeouts of whole seconds.
+            (ScenarioBackend::Hosted, Topology::Standalone) => draw.between(3_000, 8_000),
+            (ScenarioBackend::Hosted, Topology::Cluster) => draw.between(4_000, 8_000),
+            (ScenarioBackend::Hosted, Topology::Sentinel) => draw.between(6_000, 20_000),
             (ScenarioBackend::Model, Topology::Standalone) => draw.between(600, 2_000),
             (ScenarioBackend::Model, Topology::Cluster) => draw.between(1_000, 4_000),
             (ScenarioBackend::Model, Topology::Sentinel) => draw.between(1_500, 12_000),
         };
+        // Only the time of the load is compared, so it must include the recovery.
+        let recovery = match servers.backend {
+            ScenarioBackend::Hosted => 3_000,
+            ScenarioBackend::Model | ScenarioBackend::RealServers => 0,
+        };
         RunPhaseTimes {
             faults_until,
-            load_until: faults_until + draw.between(0, 800),
+            load_until: faults_until + draw.between(0, 800) + recovery,
             settle_within: match servers.backend {
                 ScenarioBackend::RealServers => draw.between(1_000, 2_000),
-                ScenarioBackend::Model => draw.between(1_000, 12_000),
+                ScenarioBackend::Model | ScenarioBackend::Hosted => draw.between(1_000, 12_000),
             },
         }
     }

@@ -1,0 +1,89 @@
+//! Random configuration for hosted scenarios. The keys come from the server's table of parameters,
+//! so a new one is covered as soon as it exists.
+
+use rebound_sim::valkey::{Config, ConfigSetting, Parameter};
+use serde_json::{Map, Value, json};
+
+use crate::draw::Draw;
+use crate::servers::Topology;
+
+/// Returns the value of `parameter` in `config`, as a scenario writes it.
+fn field(parameter: Parameter, config: &Config) -> Value {
+    json!(config)[parameter.name()].take()
+}
+
+fn field_after(setting: ConfigSetting) -> Value {
+    let mut config = Config::default();
+    setting.apply(&mut config);
+    field(setting.parameter, &config)
+}
+
+/// Returns valid values that can take effect within a run of a few seconds.
+fn candidates(parameter: Parameter) -> Vec<ConfigSetting> {
+    let read = |text: &&str| ConfigSetting::read(parameter, text).ok();
+    let unit = read(&"1").map(field_after).unwrap_or_default();
+    let default = field(parameter, &Config::default()).as_u64();
+    let texts: &[&str] = match (unit.as_str(), default) {
+        (Some("1ms"), _) => &["500", "1000", "2000", "3000"],
+        // Sizes in bytes.
+        (_, Some(1_000_000..)) => &["16384", "65536"],
+        // Limits on the number of connections.
+        (_, Some(1_000..)) => &["12", "40"],
+        _ => &["yes", "no", "0", "1", "2", "3", "5"],
+    };
+    texts.iter().filter_map(read).collect()
+}
+
+fn setting(kind: Topology, draw: &mut Draw) -> ConfigSetting {
+    let applies =
+        |parameter: &&Parameter| kind == Topology::Cluster || !parameter.is_cluster_only();
+    let parameters = Parameter::ALL.iter().filter(applies);
+    let mut choices: Vec<_> = parameters.map(|one| candidates(*one)).collect();
+    choices.retain(|values| !values.is_empty());
+    let values = draw.entry(&choices);
+    *draw.entry(values)
+}
+
+/// Returns up to three settings.
+pub(crate) fn settings(kind: Topology, draw: &mut Draw) -> Map<String, Value> {
+    let settings = (0..draw.between(0, 3)).map(|_| setting(kind, draw));
+    let fields = settings.map(|one| (one.parameter.name().to_owned(), field_after(one)));
+    fields.collect()
+}
+
+/// Returns the configuration of all nodes.
+pub(crate) fn shared(kind: Topology, draw: &mut Draw) -> Value {
+    let mut config = settings(kind, draw);
+    let mut unless_set = |name: &str, value: String| {
+        config.entry(name).or_insert(json!(value));
+    };
+    // The defaults of these two are as long as a run.
+    let delay = draw.one_of(&["0s", "0s", "1s", "2s"]);
+    unless_set("repl-diskless-sync-delay", delay.to_owned());
+    if kind == Topology::Cluster {
+        unless_set("cluster-node-timeout", draw.span(500, 2_000));
+    }
+    let kept = draw.one_of(&["none", "last-sync", "last-sync", "everything"]);
+    unless_set("persistence", kept.to_owned());
+    Value::Object(config)
+}
+
+/// Returns a `CONFIG SET`.
+pub(crate) fn command(kind: Topology, draw: &mut Draw) -> String {
+    let setting = setting(kind, draw);
+    format!("CONFIG SET {} {}", setting.parameter.name(), setting.text())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_parameter_has_a_value_other_than_its_default() {
+        for &parameter in Parameter::ALL {
+            let default = field(parameter, &Config::default());
+            let mut values = candidates(parameter).into_iter().map(field_after);
+            assert!(values.any(|value| value != default), "{}", parameter.name());
+        }
+    }
+}
