@@ -138,7 +138,7 @@ fn append_differences(differences: &[ModelDifference], table: &mut String) {
 const MAX_TEXT_LENGTH: usize = 1_000;
 
 /// Escapes and truncates text that may come from an untrusted recording.
-fn sanitize(text: &str) -> String {
+pub(crate) fn sanitize(text: &str) -> String {
     truncate(&escape(text), MAX_TEXT_LENGTH)
 }
 

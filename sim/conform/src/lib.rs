@@ -9,7 +9,8 @@
 //!   drives the model's servers in tests.
 //! - Runs with random timing are compared statistically with many model runs: by [`cluster`], by
 //!   [`sentinels`], and for a live run by an [`ModelRunEnvelope`] and by [`distributions`].
-//! - [`live`] starts real servers, runs a scenario on them and records it.
+//! - [`live`] starts real servers in real time, runs a scenario on them and records it.
+//! - [`virtual_time`] compares many runs of the model and of real servers in the same simulation.
 
 mod agreement;
 pub mod answer;
@@ -20,6 +21,7 @@ pub mod live;
 mod observe;
 pub mod recording;
 mod replay;
+pub mod virtual_time;
 
 pub use agreement::{
     AspectOutcome, ComparedAspect, ModelAgreement, ModelDifference, format_observations,

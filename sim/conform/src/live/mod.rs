@@ -34,7 +34,7 @@ pub use drive::{LiveRun, drive};
 pub use error::LiveError;
 pub use process::binary::ServerBinary;
 pub use process::cleanup::end_servers_on_signals;
-pub use seed::plan_for_seed;
+pub use seed::{plan_for_seed, with_faults_of_seed};
 
 #[doc(hidden)]
 pub use crate::compat::live::*;

@@ -15,8 +15,25 @@ const SNAPSHOT: Duration = Duration::micros(500);
 /// Returns a plan whose timeline holds the faults that `seed` chooses, with realistic snapshot
 /// times. Also returns the faults that were skipped because they cannot run live.
 pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveRunObstacle>) {
+    let (mut fixed, left_out) = fix_faults(plan, seed, &live_obstacles(plan));
+    for node in &mut fixed.nodes {
+        node.config.snapshot_save = SNAPSHOT;
+        node.config.snapshot_load = SNAPSHOT;
+    }
+    (Arc::new(fixed), left_out)
+}
+
+/// Returns a plan whose timeline holds all the faults that `seed` chooses.
+pub fn with_faults_of_seed(plan: &Arc<Plan>, seed: u64) -> Plan {
+    fix_faults(plan, seed, &[]).0
+}
+
+fn fix_faults(
+    plan: &Arc<Plan>,
+    seed: u64,
+    cannot: &[LiveRunObstacle],
+) -> (Plan, Vec<LiveRunObstacle>) {
     let mut fixed = Plan::clone(plan);
-    let cannot = live_obstacles(plan);
     let mut left_out = Vec::new();
     let drawn = random_faults(plan, seed);
     for (place, (spec, drawn)) in plan.faults.specs.iter().zip(drawn).enumerate() {
@@ -43,11 +60,7 @@ pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveRunObst
         });
     }
     fixed.faults = Faults::default();
-    for node in &mut fixed.nodes {
-        node.config.snapshot_save = SNAPSHOT;
-        node.config.snapshot_load = SNAPSHOT;
-    }
-    (Arc::new(fixed), left_out)
+    (fixed, left_out)
 }
 
 /// Returns `action` with its duration set to `lasts`.

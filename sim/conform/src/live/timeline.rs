@@ -123,7 +123,16 @@ impl LiveTimeline {
             let _ = context.node(*node).operator.send(order);
             return Some(waits);
         }
-        if !context.healed.get() {
+        // As in the model, only faults end with the healing.
+        let is_operators = matches!(
+            action,
+            TimelineAction::Restart(_)
+                | TimelineAction::Sentinel(
+                    _,
+                    SentinelAction::Commands(_) | SentinelAction::Restart
+                )
+        );
+        if is_operators || !context.healed.get() {
             self.fault(action);
         }
         None

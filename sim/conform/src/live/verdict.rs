@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::results::{CheckId, RunReport, can_judge};
+use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -11,6 +12,7 @@ use super::error::LiveError;
 use crate::agreement::{ComparedAspect, difference, observation};
 use crate::observe::findings::{LiveFindings, check_live_support};
 use crate::recording::ms;
+use crate::virtual_time::RunMetrics;
 
 #[doc(hidden)]
 pub use crate::compat::verdict::*;
@@ -43,6 +45,36 @@ pub struct FindingVerdict {
 
 /// Returns a verdict for each check that has findings in the model's run.
 pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<FindingVerdict> {
+    judge_each(model, |check| verdict(check, live))
+}
+
+/// Like [`judge_findings`], for runs of real servers in virtual time. One run confirms a finding.
+pub fn judge_findings_by_runs(
+    model: &RunReport,
+    plan: &Plan,
+    real: &[RunMetrics],
+) -> Vec<FindingVerdict> {
+    judge_each(model, |check| {
+        if !can_judge(plan, check) {
+            let why = "cannot be observed from outside a server";
+            return (LiveVerdict::CannotBeJudged, why.to_owned());
+        }
+        let found: Vec<_> = real.iter().filter_map(|run| run.findings(check)).collect();
+        let runs = format!("in {} of {} runs", found.len(), real.len());
+        match found.first() {
+            Some((total, first)) => (
+                LiveVerdict::Confirmed,
+                format!("{runs}; {total} in one, the first: {first}"),
+            ),
+            None => (LiveVerdict::Refuted, runs),
+        }
+    })
+}
+
+fn judge_each(
+    model: &RunReport,
+    verdict: impl Fn(CheckId) -> (LiveVerdict, String),
+) -> Vec<FindingVerdict> {
     let mut found = Vec::new();
     let totals: &BTreeMap<String, u64> = &model.findings_total;
     for check in CheckId::ALL {
@@ -51,7 +83,7 @@ pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<FindingVerd
         };
         let first = model.findings.iter().find(|finding| finding.check == check);
         let first = first.map_or("", |finding| finding.why.as_str());
-        let (verdict, seen) = verdict(check, live);
+        let (verdict, seen) = verdict(check);
         found.push(FindingVerdict {
             check,
             verdict,

@@ -1,5 +1,6 @@
-//! The checks that cluster and Sentinel histories share: a real history must lie within the range
-//! of the model's.
+//! The algorithm that compares one run in real time with the model, for standalone servers,
+//! clusters and Sentinels: each fact of the real run must occur in some model run, and each fact of
+//! all model runs must occur in the real one.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,52 +12,137 @@ use crate::recording::error::RecordingError;
 /// The initial number of model runs.
 const INITIAL_RUNS: u64 = 20;
 
-/// Compares a recording with the histories that `run` returns for a range of seeds. The number of
-/// runs doubles up to `max_runs` while a difference remains, because real servers may show a
-/// behaviour that the model has in one run of a hundred.
+/// Calls `compare` with a number of model runs, which doubles up to the end of `runs` while a
+/// difference remains. Real servers may show a behaviour that the model has in one run of a hundred.
+pub(super) fn compare_with_growing_sample<E>(
+    runs: Range<u64>,
+    mut compare: impl FnMut(u64) -> Result<Vec<ComparedAspect>, E>,
+) -> Result<Vec<ComparedAspect>, E> {
+    let mut count = runs.start;
+    loop {
+        let observed = compare(count)?;
+        if count >= runs.end || !observed.iter().any(ComparedAspect::differs) {
+            return Ok(observed);
+        }
+        count = (2 * count).clamp(1, runs.end);
+    }
+}
+
+/// Compares a recording with up to `max_runs` of the histories that `run` returns for its seeds.
 pub(super) fn compare_with_more_runs<H>(
     max_runs: u64,
     run: impl Fn(Range<u64>) -> Result<Vec<H>, RecordingError>,
     compare: impl Fn(&[H]) -> Vec<ComparedAspect>,
 ) -> Result<Vec<ComparedAspect>, RecordingError> {
     let mut model = Vec::new();
-    loop {
-        let known = model.len() as u64;
-        model.extend(run(known..INITIAL_RUNS.max(2 * known))?);
-        let observed = compare(&model);
-        if model.len() as u64 >= max_runs || !observed.iter().any(ComparedAspect::differs) {
-            return Ok(observed);
-        }
+    compare_with_growing_sample(INITIAL_RUNS..max_runs, |count| {
+        model.extend(run(model.len() as u64..count)?);
+        Ok(compare(&model))
+    })
+}
+
+/// The facts of the model's runs. Each has one value, such as a time, for each run that has it.
+pub(super) struct ModelFacts<F, V = ()> {
+    runs: usize,
+    facts: BTreeMap<F, Vec<V>>,
+}
+
+impl<F: Ord> ModelFacts<F> {
+    /// Collects facts that have no value.
+    pub(super) fn of(runs: impl IntoIterator<Item: IntoIterator<Item = F>>) -> ModelFacts<F> {
+        let runs = runs.into_iter();
+        ModelFacts::with_values(runs.map(|run| run.into_iter().map(|fact| (fact, ()))))
     }
 }
 
-/// Reports recorded events that no model run has, and missing events that every model run has.
-///
-/// `model` holds the events of all `runs` runs. `is_due` returns whether the recording lasts long
-/// enough to show an event at the given time.
-pub(super) fn event_differences(
-    recorded: &[(String, Millis)],
-    model: impl Iterator<Item = (String, Millis)>,
-    runs: usize,
-    is_due: impl Fn(Millis) -> bool,
-) -> Vec<ModelDifference> {
-    let mut in_model: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
-    for (key, at) in model {
-        let (times, latest) = in_model.entry(key).or_default();
-        *times += 1;
-        *latest = latest.max(at);
-    }
-    let unknown = recorded
-        .iter()
-        .filter(|(key, _)| !in_model.contains_key(key));
-    let mut differences = Vec::from_iter(unknown.map(|(key, at)| difference(*at, key, "never")));
-    for (key, (times, latest)) in in_model {
-        if times == runs && is_due(latest) && recorded.iter().all(|(real, _)| *real != key) {
-            let real = format!("missing: {key}");
-            differences.push(difference(latest, real, "in every run, by this time"));
+impl<F: Ord, V> ModelFacts<F, V> {
+    /// Collects the facts of each run. If a run repeats a fact, its first value counts.
+    pub(super) fn with_values(
+        runs: impl IntoIterator<Item: IntoIterator<Item = (F, V)>>,
+    ) -> ModelFacts<F, V> {
+        let mut model = ModelFacts {
+            runs: 0,
+            facts: BTreeMap::<F, Vec<V>>::new(),
+        };
+        for run in runs {
+            let mut distinct = BTreeMap::new();
+            for (fact, value) in run {
+                distinct.entry(fact).or_insert(value);
+            }
+            for (fact, value) in distinct {
+                model.facts.entry(fact).or_default().push(value);
+            }
+            model.runs += 1;
         }
+        model
     }
-    differences
+
+    /// Returns the number of runs that have `fact`.
+    pub(super) fn runs_with(&self, fact: &F) -> usize {
+        self.facts.get(fact).map_or(0, Vec::len)
+    }
+
+    /// Returns whether some run has `fact`.
+    pub(super) fn allows(&self, fact: &F) -> bool {
+        self.facts.contains_key(fact)
+    }
+
+    /// Returns whether every run has `fact`.
+    pub(super) fn requires(&self, fact: &F) -> bool {
+        self.runs_with(fact) == self.runs
+    }
+
+    /// Returns the facts that some run has.
+    pub(super) fn allowed(&self) -> impl Iterator<Item = &F> {
+        self.facts.keys()
+    }
+
+    /// Returns the facts that every run has, with their values.
+    pub(super) fn required(&self) -> impl Iterator<Item = (&F, &[V])> {
+        let facts = self.facts.iter().filter(|(fact, _)| self.requires(fact));
+        facts.map(|(fact, values)| (fact, values.as_slice()))
+    }
+}
+
+impl ModelFacts<String> {
+    /// Lists the first three facts and counts the rest.
+    pub(super) fn alternatives(&self) -> String {
+        let mut listed: Vec<String> = self.allowed().take(3).cloned().collect();
+        if self.facts.len() > 3 {
+            listed.push(format!("{} more", self.facts.len() - 3));
+        }
+        if listed.is_empty() {
+            return "nothing".to_owned();
+        }
+        listed.join(" | ")
+    }
+
+    /// Returns a difference if no run has `real`, a fact of which each run has one.
+    pub(super) fn value_difference(&self, at: Millis, real: String) -> Option<ModelDifference> {
+        (!self.allows(&real)).then(|| difference(at, real, self.alternatives()))
+    }
+}
+
+impl ModelFacts<String, Millis> {
+    /// Reports recorded events that no model run has, and missing events that every model run has.
+    /// `is_due` returns whether the recording lasts long enough to show an event at the given time.
+    pub(super) fn event_differences(
+        &self,
+        recorded: &[(String, Millis)],
+        is_due: impl Fn(Millis) -> bool,
+    ) -> Vec<ModelDifference> {
+        let unknown = recorded.iter().filter(|(key, _)| !self.allows(key));
+        let mut differences =
+            Vec::from_iter(unknown.map(|(key, at)| difference(*at, key, "never")));
+        for (key, times) in self.required() {
+            let latest = times.iter().copied().fold(0.0, Millis::max);
+            if is_due(latest) && recorded.iter().all(|(real, _)| real != key) {
+                let real = format!("missing: {key}");
+                differences.push(difference(latest, real, "in every run, by this time"));
+            }
+        }
+        differences
+    }
 }
 
 /// The time that a real run took to reach a milestone.
@@ -83,5 +169,25 @@ impl MilestoneDuration {
     pub(super) fn differs_from(&self, model: &str) -> ModelDifference {
         let real = format!("{} after {:.0} ms", self.what, self.took);
         difference(self.at, real, model)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns whether a recording lacks an event that each model run has this many times.
+    fn is_missing(times_in_runs: &[usize]) -> bool {
+        let run = |times: &usize| vec![("+sdown".to_owned(), 1.0); *times];
+        let model = ModelFacts::with_values(times_in_runs.iter().map(run));
+        !model.event_differences(&[], |_| true).is_empty()
+    }
+
+    /// Several Sentinels log the same event in one run.
+    #[test]
+    fn an_event_is_required_by_runs_and_not_by_occurrences() {
+        assert!(is_missing(&[1, 1]));
+        assert!(is_missing(&[2, 3]));
+        assert!(!is_missing(&[2, 0]));
     }
 }

@@ -10,7 +10,7 @@ use rebound_sim::scenario::{
     HostSelector, LIVE_FALLBACK, PathPlan, Plan, SentinelAction, StepTiming, TimelineAction,
     Trigger,
 };
-use rebound_sim::valkey::NodeId;
+use rebound_sim::valkey::{FailoverState, NodeId};
 
 /// Warm-up time for each level of chained replication. A sub-replica is refused while its own
 /// primary is not connected, and retries a second later. The warm-up is kept short because idle
@@ -20,14 +20,15 @@ const WARM_UP_PER_LEVEL: Duration = Duration::secs(1);
 const HANDSHAKE_MESSAGES: u64 = 20;
 
 /// Returns a time by which all replicas of the model have connected.
-fn warm_up_end(plan: &Plan) -> Time {
+pub(crate) fn warm_up_end(plan: &Plan) -> Time {
     let above = |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of;
     let nodes = (0..plan.nodes.len() as u16).map(NodeId);
     let longest = nodes.map(|node| successors(Some(node), above).count() as u64);
     let latencies = plan.network.profiles.iter().map(|p| match p.latency {
         Distribution::Constant(latency) => latency,
-        // Only the default distribution can run live, and it is shorter than this.
-        Distribution::Uniform { .. } | Distribution::Table(_) => Duration::millis(1),
+        Distribution::Uniform { high, .. } => high,
+        // The default distribution is shorter than this.
+        Distribution::Table(_) => Duration::millis(1),
     });
     let handshake = latencies.max().unwrap_or_default().0 * HANDSHAKE_MESSAGES;
     let chained = longest.max().unwrap_or(0).saturating_sub(2);
@@ -60,7 +61,7 @@ pub(crate) fn use_loopback_tcp(plan: &mut Plan, proxied: bool) {
 }
 
 /// Returns `plan` with every scheduled time moved later by `by`.
-fn postpone(plan: &Plan, by: Duration) -> Plan {
+pub(crate) fn postpone(plan: &Plan, by: Duration) -> Plan {
     let mut later = plan.clone();
     let limits = &mut later.limits;
     for time in [
@@ -77,6 +78,9 @@ fn postpone(plan: &Plan, by: Duration) -> Plan {
                 not_before: time, ..
             } => *time += by,
         }
+    }
+    for fault in &mut later.faults.specs {
+        fault.between = (fault.between.0 + by, fault.between.1 + by);
     }
     for group in &mut later.groups {
         group.arrive = (group.arrive.0 + by, group.arrive.1 + by);
@@ -225,6 +229,8 @@ pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
 /// Returns whether a live run detects `trigger` by polling. Proxies see messages directly.
 fn is_polled(trigger: Trigger) -> bool {
     match trigger {
+        // The proxy takes the hand-over's connection as the sign, and holds it for the step.
+        Trigger::FailoverState(_, FailoverState::InProgress) => false,
         Trigger::FailoverState(..)
         | Trigger::Promoted(_)
         | Trigger::Demoted(_)
@@ -332,6 +338,15 @@ mod tests {
         });
         let promoted: BTreeSet<_> = promoted.collect();
         assert_eq!(promoted, BTreeSet::from([Some(1), Some(2)]));
+    }
+
+    /// If the step came late, a model run without the scenario's findings would match any server.
+    #[test]
+    fn a_step_at_the_hand_over_is_never_late() {
+        let text = r#"{"name": "held", "nodes": [{"name": "a"}], "timeline": [
+            {"when": {"node": "a", "failover_state": "failover-in-progress"}, "do": {"crash": {"node": "a"}}}]}"#;
+        let plan = rebound_sim::scenario::parse(text, "held.json").expect("a scenario");
+        assert!((0..20).all(|seed| with_jitter(&plan, seed).0.timeline[0].after == Duration::ZERO));
     }
 
     /// A demotion is detected by polling, and by then the replica may have sent PING.

@@ -12,4 +12,4 @@ pub(crate) mod findings;
 pub(crate) mod live_plan;
 pub(crate) mod observed;
 pub mod sentinels;
-mod statistics;
+pub(crate) mod statistics;

@@ -251,7 +251,7 @@ impl ObservedRun {
 
 /// Returns the type of an operator's reply whose value cannot be compared, because it depends on
 /// the latest client commands or counts the driver's own connections.
-fn incomparable_type(command: CommandKind, reply: Reply) -> Option<&'static str> {
+pub(crate) fn incomparable_type(command: CommandKind, reply: Reply) -> Option<&'static str> {
     match (command, reply) {
         // A value that a script has written does not identify its write.
         (_, Reply::Value(_)) => Some("a value"),

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{ClusterHistory, ClusterMilestone, ClusterMilestoneKind, POLL};
 use crate::agreement::{ComparedAspect, ModelDifference, difference, observation};
-use crate::observe::containment::{MilestoneDuration, event_differences};
+use crate::observe::containment::{MilestoneDuration, ModelFacts};
 use crate::observe::statistics::{
     Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
 };
@@ -96,11 +96,11 @@ fn compare_events(
     recorded: &[IndexedClusterHistory<'_>],
     model: &[IndexedClusterHistory<'_>],
 ) -> ComparedAspect {
+    let in_model = ModelFacts::with_values(model.iter().map(IndexedClusterHistory::events));
     let differences = recorded.iter().flat_map(|run| {
         let slack = run.history.late + POLL + DELAYED_ACK;
         let is_due = |latest| latest + slack < run.history.end;
-        let in_model = model.iter().flat_map(IndexedClusterHistory::events);
-        event_differences(&run.events(), in_model, model.len(), is_due)
+        in_model.event_differences(&run.events(), is_due)
     });
     let compared = recorded.iter().map(|run| run.at.len()).sum();
     observation("node events", compared, differences)
@@ -357,10 +357,8 @@ fn compare_value(
     model: &[IndexedClusterHistory<'_>],
     of: impl Fn(&IndexedClusterHistory<'_>) -> String,
 ) -> Option<ModelDifference> {
-    let in_model: BTreeSet<String> = model.iter().map(&of).collect();
-    let real = of(run);
-    let all = Vec::from_iter(in_model.iter().take(3).map(String::as_str)).join(" | ");
-    (!in_model.contains(&real)).then(|| difference(run.history.end, format!("{what}{real}"), all))
+    let in_model = ModelFacts::of(model.iter().map(|run| [format!("{what}{}", of(run))]));
+    in_model.value_difference(run.history.end, format!("{what}{}", of(run)))
 }
 
 fn compare_owners(

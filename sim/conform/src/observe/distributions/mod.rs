@@ -19,6 +19,7 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::live_plan::after_warm_up;
 use super::observed::ObservedRun;
+use super::statistics::holm;
 use super::statistics::kuiper::{MeasurementWithBounds, probability};
 use crate::agreement::{self, ComparedAspect, observation};
 use measurements::{RunMetric, TO_THE_END};
@@ -91,7 +92,8 @@ fn compare_samples(
     let metrics: BTreeSet<&RunMetric> = metrics.collect();
     let compared = metrics.into_iter().map(|one| one.compare(real, model));
     let compared: Vec<MetricComparison<'_>> = compared.collect();
-    let limit = holm(compared.iter().filter_map(|one| one.probability).collect());
+    let p_values = compared.iter().filter_map(|one| one.probability);
+    let limit = holm(p_values.collect(), LEVEL);
     let what = |one: &MetricComparison<'_>| one.metric.row(plan);
     let rows = compared.chunk_by(|one, next| what(one) == what(next));
     let differs =
@@ -102,16 +104,6 @@ fn compare_samples(
         observation(what(&row[0]), row.len(), differences)
     })
     .collect()
-}
-
-/// Returns the largest significant p-value by Holm's method, which keeps the probability of any
-/// false difference at most [`LEVEL`].
-fn holm(mut probabilities: Vec<f64>) -> f64 {
-    probabilities.sort_by(f64::total_cmp);
-    let left = (1..=probabilities.len()).rev();
-    let differ = probabilities.into_iter().zip(left);
-    let differ = differ.take_while(|(one, left)| one * *left as f64 <= LEVEL);
-    differ.last().map_or(-1.0, |(one, _)| one)
 }
 
 impl RunMetric {

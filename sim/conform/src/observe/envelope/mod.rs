@@ -6,6 +6,7 @@
 //! them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
@@ -17,6 +18,7 @@ use rebound_sim::valkey::{Behaviour, NodeId};
 use rebound_sim::world::ScenarioRunner;
 
 use super::cluster::{self, ClusterHistory, ClusterTrace};
+use super::containment::{ModelFacts, compare_with_growing_sample};
 use super::findings::{LiveFindings, check_live_support};
 use super::live_plan::{after_warm_up, with_jitter};
 use super::observed::ObservedRun;
@@ -192,7 +194,8 @@ impl ModelRunEnvelope {
             Some(_) => MAX_CLUSTER_SEEDS,
             None => MAX_SEEDS,
         };
-        loop {
+        let Ok(found) = compare_with_growing_sample(self.seeds()..most, |seeds| {
+            self.grow(seeds);
             let mut found = self.compare_triggers(missed);
             found.extend(self.compare_observed(live, findings));
             if let Some(real) = cluster_history {
@@ -201,11 +204,9 @@ impl ModelRunEnvelope {
             if let Some(real) = sentinel_history {
                 found.extend(sentinels::compare_histories(real, &self.sentinel_histories));
             }
-            if self.seeds() >= most || !found.iter().any(ComparedAspect::differs) {
-                return found;
-            }
-            self.grow((self.seeds() * 2).min(most));
-        }
+            Ok::<_, Infallible>(found)
+        });
+        found
     }
 
     fn compare_observed(&self, live: &ObservedRun, findings: &LiveFindings) -> Vec<ComparedAspect> {
@@ -237,13 +238,15 @@ impl ModelRunEnvelope {
         let waiting = items.filter(|(_, item)| matches!(item.occasion, StepTiming::When { .. }));
         let mut found = Vec::new();
         for (item, _) in waiting {
-            let runs = self.runs.len();
-            let without = self.runs.iter().filter(|run| run.missed.contains(&item));
-            let without = without.count();
+            let model = ModelFacts::of(self.runs.iter().map(|run| [!run.missed.contains(&item)]));
             let came = !missed.contains(&item);
-            let differs = if came { without == runs } else { without == 0 };
+            let differs = !model.allows(&came);
             let real = if came { "came" } else { "never came" };
-            let model = format!("came in {} of {runs} runs", runs - without);
+            let model = format!(
+                "came in {} of {} runs",
+                model.runs_with(&true),
+                self.seeds()
+            );
             let what = format!("timeline[{item}]: trigger");
             let differences = differs.then(|| difference(0.0, real, model));
             found.push(observation(what, 1, differences));
@@ -261,15 +264,13 @@ impl ModelRunEnvelope {
             entries.map(|(_, text)| text.clone()).collect()
         };
         let real = texts(live);
-        let modelled: BTreeSet<Vec<String>> = self.observed_runs().map(texts).collect();
-        if real.is_empty() && modelled.iter().all(Vec::is_empty) {
+        if real.is_empty() && self.observed_runs().all(|run| texts(run).is_empty()) {
             return None;
         }
-        let differences = (!modelled.contains(&real)).then(|| {
-            let first = live.operator.get(&node).and_then(|entries| entries.first());
-            let model = alternatives(modelled.iter().map(|entries| entries.join("; ")));
-            difference(first.map_or(0.0, |(at, _)| ms(*at)), real.join("; "), model)
-        });
+        let model = ModelFacts::of(self.observed_runs().map(|run| [texts(run).join("; ")]));
+        let first = live.operator.get(&node).and_then(|entries| entries.first());
+        let at = first.map_or(0.0, |(at, _)| ms(*at));
+        let differences = model.value_difference(at, real.join("; "));
         let what = format!("{}: replies to operator commands", self.name(node));
         Some(observation(what, real.len(), differences))
     }
@@ -287,17 +288,16 @@ impl ModelRunEnvelope {
         if !runs().any(|states| fits(texts(states))) {
             unexpected.push(real.join(" > "));
         }
-        let lasting = runs().map(|states| lasting_states(states));
-        let lasting = lasting.reduce(|known, long| &known & &long);
-        for state in lasting.unwrap_or_default() {
-            if !real.contains(&state) {
+        let lasting = ModelFacts::of(runs().map(|states| lasting_states(states)));
+        for (state, _) in lasting.required() {
+            if !real.contains(state) {
                 unexpected.push(format!("never {state}"));
             }
         }
         let at = live.states[index].first().map_or(0.0, |(at, _)| ms(*at));
         let differences = unexpected.into_iter().map(|real| {
-            let model = alternatives(runs().map(|states| texts(states).join(" > ")));
-            difference(at, real, model)
+            let model = ModelFacts::of(runs().map(|states| [texts(states).join(" > ")]));
+            difference(at, real, model.alternatives())
         });
         let name = self.name(node);
         let what = format!("{name}: role, failover state and link, in order");
@@ -309,10 +309,8 @@ impl ModelRunEnvelope {
             let states = self.plan.nodes.iter().zip(observed.last_states());
             Vec::from_iter(states.map(|(node, state)| format!("{} {state}", node.name))).join("; ")
         };
-        let real = words(live);
-        let modelled: BTreeSet<String> = self.observed_runs().map(words).collect();
-        let differences = (!modelled.contains(&real))
-            .then(|| difference(0.0, real, alternatives(modelled.into_iter())));
+        let model = ModelFacts::of(self.observed_runs().map(|run| [words(run)]));
+        let differences = model.value_difference(0.0, words(live));
         observation("final node states", self.plan.nodes.len(), differences)
     }
 
@@ -340,8 +338,8 @@ impl ModelRunEnvelope {
         };
         let real = entries(live);
         let runs: Vec<BTreeMap<String, Time>> = self.observed_runs().map(entries).collect();
-        let all: BTreeSet<&String> = runs.iter().flat_map(BTreeMap::keys).collect();
-        if real.is_empty() && all.is_empty() {
+        let model = ModelFacts::of(runs.iter().map(|run| run.keys().cloned()));
+        if real.is_empty() && model.allowed().next().is_none() {
             return None;
         }
         let begins = |text: &str, whole: &str| {
@@ -350,16 +348,14 @@ impl ModelRunEnvelope {
         };
         let mut differences = Vec::new();
         for (text, at) in &real {
-            if !all.iter().any(|whole| begins(text, whole)) {
-                let model = alternatives(all.iter().copied().cloned());
-                differences.push(difference(ms(*at), text, model));
+            if !model.allowed().any(|whole| begins(text, whole)) {
+                differences.push(difference(ms(*at), text, model.alternatives()));
             }
         }
-        for text in all {
-            let always = runs.iter().all(|run| run.contains_key(text));
-            let longer = all_longer(&runs, text);
-            if always && !longer && !real.keys().any(|whole| begins(text, whole)) {
-                differences.push(difference(0.0, alternatives(real.keys().cloned()), text));
+        for (text, _) in model.required() {
+            if !all_longer(&runs, text) && !real.keys().any(|whole| begins(text, whole)) {
+                let real = ModelFacts::of([real.keys().cloned()]).alternatives();
+                differences.push(difference(0.0, real, text));
             }
         }
         let (from, to) = (self.name(from), self.name(to));
@@ -368,19 +364,18 @@ impl ModelRunEnvelope {
     }
 
     fn compare_commands(&self, live: &ObservedRun, group: usize) -> ComparedAspect {
-        let runs = || self.observed_runs().map(|run| &run.commands);
+        let model = ModelFacts::with_values(self.observed_runs().map(|run| &run.commands));
         let mut differences = Vec::new();
         let mut total = 0;
         for (key, outcome) in live.commands.iter().filter(|(key, _)| key.0 == group) {
             total += outcome.count;
-            if !runs().any(|run| run.contains_key(key)) {
+            if !model.allows(&key) {
                 let real = format!("{} times {}", outcome.count, key.1);
                 differences.push(difference(ms(outcome.first), real, "in no run"));
             }
         }
-        let in_first_run = runs().take(1).flat_map(BTreeMap::keys);
-        for key in in_first_run.filter(|key| key.0 == group) {
-            let counts = runs().map(|run| run.get(key).map_or(0, |outcome| outcome.count));
+        for (&key, outcomes) in model.required().filter(|(key, _)| key.0 == group) {
+            let counts = outcomes.iter().map(|outcome| outcome.count);
             let least = counts.min().unwrap_or(0);
             if least >= MIN_OCCURRENCES && !live.commands.contains_key(key) {
                 let model = format!("in each run, at least {least} times {}", key.1);
@@ -395,16 +390,12 @@ impl ModelRunEnvelope {
     fn compare_findings(&self, findings: &LiveFindings) -> Vec<ComparedAspect> {
         let mut found = Vec::new();
         let observed = |check: &CheckId| check_live_support(*check).is_ok();
+        let possible = ModelFacts::of(self.runs.iter().map(|run| run.totals.keys().copied()));
+        let robust = ModelFacts::of(self.runs.iter().map(|run| run.robust.iter().copied()));
         for check in CheckId::ALL.into_iter().filter(observed) {
-            let runs = self.runs.len();
-            let count = |with: &dyn Fn(&ModelRun) -> bool| {
-                let runs = self.runs.iter();
-                runs.filter(|run| with(run)).count()
-            };
-            let with = count(&|run| run.totals.contains_key(&check));
-            let robust = count(&|run| run.robust.contains(&check));
+            let (with, runs) = (possible.runs_with(&check), self.seeds());
             let real = findings.totals.get(&check).copied().unwrap_or(0);
-            let differs = (real > 0 && with == 0) || (real == 0 && robust == runs);
+            let differs = (real > 0 && with == 0) || (real == 0 && robust.requires(&check));
             let differences = differs.then(|| {
                 let model = format!("findings in {with} of {runs} runs");
                 let mut all = findings.found.iter();
@@ -442,19 +433,6 @@ fn lasting_states(states: &[(Time, String)]) -> BTreeSet<&str> {
 fn is_subsequence(part: &[&str], whole: &[&str]) -> bool {
     let mut rest = whole.iter();
     part.iter().all(|each| rest.any(|other| other == each))
-}
-
-/// Lists the first three distinct texts and counts the rest.
-fn alternatives(texts: impl Iterator<Item = String>) -> String {
-    let all: BTreeSet<String> = texts.collect();
-    let mut listed: Vec<String> = all.iter().take(3).cloned().collect();
-    if all.len() > 3 {
-        listed.push(format!("{} more", all.len() - 3));
-    }
-    if listed.is_empty() {
-        return "nothing".to_owned();
-    }
-    listed.join(" | ")
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
-//! Statistics that the comparators share: ranges, medians and Kuiper's test.
+//! Statistics that the comparators share: ranges, medians and two-sample tests.
 
+pub(crate) mod exceedance;
 pub(crate) mod kuiper;
 
 use kuiper::{MeasurementWithBounds, probability};
@@ -54,6 +55,16 @@ pub(crate) fn binomial_p_value(successes: usize, trials: usize, share: f64) -> f
     let at_most: f64 = (0..=successes).map(mass).sum();
     let at_least: f64 = (successes..=trials).map(mass).sum();
     2.0 * at_most.min(at_least)
+}
+
+/// Returns the largest significant p-value by Holm's method, which keeps the probability of any
+/// false difference at most `level`. It is negative if none is significant.
+pub(crate) fn holm(mut p_values: Vec<f64>, level: f64) -> f64 {
+    p_values.sort_by(f64::total_cmp);
+    let left = (1..=p_values.len()).rev();
+    let differ = p_values.into_iter().zip(left);
+    let differ = differ.take_while(|(one, left)| one * *left as f64 <= level);
+    differ.last().map_or(-1.0, |(one, _)| one)
 }
 
 /// A time or duration in milliseconds.

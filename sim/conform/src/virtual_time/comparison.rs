@@ -1,0 +1,201 @@
+//! The comparison of two samples of runs, metric by metric.
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::metric::{MetricUnit, RunMetricKey, RunMetrics};
+use crate::agreement::{ComparedAspect, difference, observation, sanitize};
+use crate::observe::statistics::kuiper::MeasurementWithBounds;
+use crate::observe::statistics::{exceedance, holm, min_median_max};
+
+/// An uncorrected p-value up to this asks for more runs. One real value outside the range of 25
+/// times as many model runs reaches it.
+const SUSPICIOUS: f64 = 0.04;
+/// An event in at least one of this many model runs should occur in some real run.
+const COMMON: usize = 4;
+
+/// The result of comparing real runs with the model's.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct DistributionComparison {
+    /// The number of runs on real servers.
+    pub real_runs: usize,
+    /// The number of runs of the model.
+    pub model_runs: usize,
+    /// The bound on the probability that any row differs although the model is correct.
+    pub level: f64,
+    /// One row for each metric that some run has. Causes come before their effects.
+    pub rows: Vec<MetricRow>,
+    /// `true` if some row is not significant, but might be with more runs.
+    #[serde(skip)]
+    pub(super) is_suspicious: bool,
+    /// `true` if no real run has an event that is common in the model.
+    #[serde(skip)]
+    pub(super) lacks_common_event: bool,
+}
+
+/// One metric's values on both sides.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MetricRow {
+    /// The nodes or clients concerned. `a > b` is what `a` does to or at `b`.
+    pub subject: String,
+    /// The quantity. It has no name from the scenario, so it can group differences.
+    pub kind: String,
+    /// The runs of real servers that have the metric, its median and its range.
+    pub real: String,
+    /// The same for the model.
+    pub model: String,
+    /// The p-value of this row alone.
+    pub p_value: f64,
+    /// `true` if the difference is significant after the correction for all rows and stages.
+    pub differs: bool,
+    /// `true` if a real value lies outside the model's range by more than the tolerance.
+    pub has_outlier: bool,
+}
+
+impl MetricRow {
+    /// Returns the subject and the kind.
+    pub fn what(&self) -> String {
+        format!("{}: {}", self.subject, self.kind)
+    }
+}
+
+impl DistributionComparison {
+    /// Compares the samples. Rows differ by Holm's method at `stage_level`, which is this stage's
+    /// part of `level`.
+    pub(super) fn of(
+        real: &[RunMetrics],
+        model: &[RunMetrics],
+        level: f64,
+        stage_level: f64,
+    ) -> DistributionComparison {
+        let mut comparison = DistributionComparison {
+            real_runs: real.len(),
+            model_runs: model.len(),
+            level,
+            rows: Vec::new(),
+            is_suspicious: false,
+            lacks_common_event: false,
+        };
+        let keys = real.iter().chain(model).flat_map(|run| run.values.keys());
+        let mut tested = Vec::new();
+        for key in keys.collect::<BTreeSet<_>>() {
+            let (real, model) = (values(key, real), values(key, model));
+            let bounds = real.iter().map(|&measured| {
+                let (least, most) = key.unit.tolerated(measured);
+                MeasurementWithBounds {
+                    least,
+                    measured,
+                    most,
+                }
+            });
+            let result = exceedance::test(&bounds.collect::<Vec<_>>(), &model);
+            tested.extend(result.map(|result| result.p_value));
+            comparison.is_suspicious |= result.is_some_and(|r| r.uncorrected <= SUSPICIOUS);
+            comparison.lacks_common_event |= key.unit != MetricUnit::Nanoseconds
+                && occurring(&real).is_empty()
+                && occurring(&model).len() * COMMON >= model.len();
+            comparison.rows.push(MetricRow {
+                subject: key.subject.clone(),
+                kind: key.kind.clone(),
+                real: describe(key.unit, &real),
+                model: describe(key.unit, &model),
+                p_value: result.map_or(1.0, |result| result.p_value),
+                differs: false,
+                has_outlier: result.is_some_and(|result| result.has_outlier),
+            });
+        }
+        let limit = holm(tested, stage_level);
+        for row in &mut comparison.rows {
+            row.differs = row.p_value <= limit;
+        }
+        comparison
+    }
+
+    /// Returns the rows that differ.
+    pub fn differences(&self) -> impl Iterator<Item = &MetricRow> {
+        self.rows.iter().filter(|row| row.differs)
+    }
+
+    /// Returns whether any row differs.
+    pub fn differs(&self) -> bool {
+        self.differences().next().is_some()
+    }
+
+    /// Returns the rows in the form that all comparators share.
+    pub fn observations(&self) -> Vec<ComparedAspect> {
+        let rows = self.rows.iter().map(|row| {
+            let differences = row.differs.then(|| difference(0.0, &row.real, &row.model));
+            observation(row.what(), 1, differences)
+        });
+        rows.collect()
+    }
+
+    /// Returns a table of all rows, or of those that differ, and a line that states the test.
+    pub fn table(&self, all_rows: bool) -> String {
+        let mut lines = vec![["", "real servers", "model", ""].map(str::to_owned)];
+        for row in self.rows.iter().filter(|row| all_rows || row.differs) {
+            let verdict = if row.differs {
+                format!("DIFFERS, p = {:.0e}", row.p_value)
+            } else {
+                "agrees".to_owned()
+            };
+            let (real, model) = (row.real.clone(), row.model.clone());
+            lines.push([sanitize(&row.what()), real, model, verdict]);
+        }
+        let width = |column: usize| {
+            let widths = lines.iter().map(|line| line[column].chars().count());
+            widths.max().unwrap_or(0)
+        };
+        let (first, second, third) = (width(0), width(1), width(2));
+        let mut table = String::new();
+        for [what, real, model, verdict] in &lines {
+            let line = format!("  {what:<first$}  {real:<second$}  {model:<third$}  {verdict}");
+            let _ = writeln!(table, "{}", line.trim_end());
+        }
+        let _ = writeln!(
+            table,
+            "  {} of {} rows differ: Fisher's exact test with Holm's correction, level {}%",
+            self.differences().count(),
+            self.rows.len(),
+            self.level * 100.0
+        );
+        table
+    }
+}
+
+/// Returns the sample of a metric.
+fn values(key: &RunMetricKey, runs: &[RunMetrics]) -> Vec<u64> {
+    let absent = (key.unit != MetricUnit::Nanoseconds).then_some(0);
+    let value = |run: &RunMetrics| run.values.get(key).copied().or(absent);
+    runs.iter().filter_map(value).collect()
+}
+
+fn occurring(counts: &[u64]) -> Vec<f64> {
+    let positive = counts.iter().filter(|count| **count > 0);
+    positive.map(|count| *count as f64).collect()
+}
+
+/// Describes a sample by its median and range. Counts are those of the runs that have any.
+fn describe(unit: MetricUnit, sample: &[u64]) -> String {
+    let (values, suffix) = match unit {
+        MetricUnit::Nanoseconds => {
+            let millis = sample.iter().map(|nanos| (*nanos as f64 / 1e6).round());
+            (millis.collect(), " ms".to_owned())
+        }
+        MetricUnit::Events | MetricUnit::Commands => {
+            let counts = occurring(sample);
+            let suffix = format!(" in {}/{} runs", counts.len(), sample.len());
+            (counts, suffix)
+        }
+    };
+    match min_median_max(&values) {
+        None => "never".to_owned(),
+        Some([least, _, most]) if least == most => format!("{least}{suffix}"),
+        Some([least, median, most]) => format!("{median} ({least} to {most}){suffix}"),
+    }
+}

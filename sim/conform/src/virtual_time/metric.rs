@@ -1,0 +1,132 @@
+//! The quantities that are measured in each run, and their tolerances.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::Duration;
+use rebound_sim::results::CheckId;
+
+/// Tolerance of a time. A real server notices some things, such as the end of a snapshot's child
+/// process, only at its next `serverCron`, where the model acts at once.
+const TIME_TOLERANCE: Duration = Duration::millis(100);
+/// A long time may instead be off by one part in this many. `serverCron` is rescheduled after it
+/// has run, so real timers drift.
+const TIME_TOLERANCE_PARTS: u64 = 20;
+/// A count may be off by one part in this many, since it grows with times that have a tolerance.
+const COUNT_TOLERANCE_PARTS: u64 = 4;
+/// A count of clients' commands may also be off by this many, which were in flight.
+const COMMANDS_IN_FLIGHT: u64 = 2;
+
+/// The part of the system that a metric describes. Causes come before their effects.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum MetricTopic {
+    Operator,
+    Sentinel,
+    Cluster,
+    State,
+    Replication,
+    Step,
+    Clients,
+    Check,
+}
+
+/// The unit of a metric, which decides its tolerance and the meaning of an absent value.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum MetricUnit {
+    /// Events at servers. A run without the metric has zero.
+    Events,
+    /// Commands of clients. A run without the metric has zero.
+    Commands,
+    /// A duration, or a time since the scenario's start. A run without the metric is left out.
+    Nanoseconds,
+}
+
+impl MetricUnit {
+    /// Returns the inclusive range of the model's values that count as equal to a real `value`.
+    /// Whether something happens at all has no tolerance.
+    pub(super) fn tolerated(self, value: u64) -> (u64, u64) {
+        let (by, floor) = match self {
+            MetricUnit::Events | MetricUnit::Commands if value == 0 => (0, 0),
+            MetricUnit::Events => (value / COUNT_TOLERANCE_PARTS, 1),
+            MetricUnit::Commands => (value / COUNT_TOLERANCE_PARTS + COMMANDS_IN_FLIGHT, 1),
+            MetricUnit::Nanoseconds => (TIME_TOLERANCE.0.max(value / TIME_TOLERANCE_PARTS), 0),
+        };
+        let least = value.saturating_sub(by).max(floor);
+        (least, value.saturating_add(by))
+    }
+}
+
+/// A quantity that has at most one value in each run.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RunMetricKey {
+    pub topic: MetricTopic,
+    /// The nodes or clients concerned, by name.
+    pub subject: String,
+    /// The quantity, without any name from the scenario.
+    pub kind: String,
+    pub unit: MetricUnit,
+}
+
+/// The measurements of one run, of the model or of real servers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RunMetrics {
+    pub(super) values: BTreeMap<RunMetricKey, u64>,
+    /// For each check with findings, their number and the explanation of the first.
+    pub(super) findings: BTreeMap<CheckId, (u64, String)>,
+}
+
+impl RunMetrics {
+    /// Returns the number of a check's findings and the explanation of the first, if it has any.
+    pub fn findings(&self, check: CheckId) -> Option<(u64, &str)> {
+        let (total, first) = self.findings.get(&check)?;
+        Some((*total, first))
+    }
+
+    /// Returns the metrics of `subject`, for recording.
+    pub(super) fn of(&mut self, topic: MetricTopic, subject: &str) -> SubjectMetrics<'_> {
+        SubjectMetrics {
+            values: &mut self.values,
+            topic,
+            subject: subject.to_owned(),
+        }
+    }
+}
+
+/// The metrics of one subject in one run.
+pub(super) struct SubjectMetrics<'a> {
+    values: &'a mut BTreeMap<RunMetricKey, u64>,
+    topic: MetricTopic,
+    subject: String,
+}
+
+impl SubjectMetrics<'_> {
+    fn value(&mut self, kind: &str, unit: MetricUnit, initial: u64) -> &mut u64 {
+        let key = RunMetricKey {
+            topic: self.topic,
+            subject: self.subject.clone(),
+            kind: kind.to_owned(),
+            unit,
+        };
+        self.values.entry(key).or_insert(initial)
+    }
+
+    /// Adds to a count or to a total duration.
+    pub(super) fn add(&mut self, kind: &str, unit: MetricUnit, amount: u64) {
+        *self.value(kind, unit, 0) += amount;
+    }
+
+    /// Records that something holds in this run, however often.
+    pub(super) fn flag(&mut self, kind: &str) {
+        self.value(kind, MetricUnit::Events, 1);
+    }
+
+    /// Records a duration, unless the run has one of this kind.
+    pub(super) fn first(&mut self, kind: &str, duration: Duration) {
+        self.value(kind, MetricUnit::Nanoseconds, duration.0);
+    }
+
+    /// Counts an event, and records the time of the first of its kind.
+    pub(super) fn event(&mut self, kind: &str, at: Duration) {
+        self.add(kind, MetricUnit::Events, 1);
+        self.first(&format!("{kind}, first at"), at);
+    }
+}

@@ -1,0 +1,406 @@
+//! The observer that reduces a run's trace and report to metrics.
+//!
+//! It reads only what `rebound-host` can derive from a real server's replies, log and `INFO`. For
+//! example, a server does not log `PFAIL`, so that is no metric.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::{Duration, Time};
+use rebound_net::TcpEvent;
+use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
+use rebound_sim::results::{CheckId, ReadOrWrite, RunReport, can_judge};
+use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
+use rebound_sim::trace::{Event, FaultKind, Record, Sink};
+use rebound_sim::valkey::{
+    Addr, ClusterEvent, ClusterHealth, Command, CommandKind, FailoverEnd, FailoverState, LinkState,
+    ManualFailoverEnd, Message, NodeId, Reply, Resync, Role, ServerEvent,
+};
+
+use super::metric::{MetricTopic, MetricUnit, RunMetrics};
+use crate::observe::observed::{NOT_RUNNING, incomparable_type};
+
+/// A node's replication state.
+#[derive(Copy, Clone, Default)]
+struct ObservedNodeState {
+    /// `None` while the node is not running.
+    role: Option<(Role, LinkState)>,
+    primary: Option<Addr>,
+    failover: FailoverState,
+}
+
+impl ObservedNodeState {
+    fn name(self) -> &'static str {
+        match (self.role, self.failover) {
+            (None, _) => NOT_RUNNING,
+            (Some(_), FailoverState::WaitForSync | FailoverState::InProgress) => {
+                self.failover.name()
+            }
+            (Some((Role::Primary, _)), FailoverState::NoFailover) => "primary",
+            (Some((Role::Replica, LinkState::Up)), FailoverState::NoFailover) => "replica, link up",
+            (Some((Role::Replica, _)), FailoverState::NoFailover) => "replica, link down",
+        }
+    }
+}
+
+/// A class of clients' commands: the group, whether they write, the outcome, and the node that
+/// served or redirected them.
+type CommandClass = (usize, bool, &'static str, Option<NodeId>);
+
+/// A sink that measures one run.
+pub(super) struct MetricObserver<'a> {
+    plan: &'a Plan,
+    begins: Time,
+    metrics: RunMetrics,
+    nodes: Vec<ObservedNodeState>,
+    /// Each node's states, with their start times.
+    states: Vec<Vec<(Time, &'static str)>>,
+    /// Counted by class, because a run has too many commands to describe each.
+    commands: BTreeMap<CommandClass, u64>,
+    /// Pairs of a node and a peer that it has marked `FAIL`.
+    failed: BTreeSet<(NodeId, NodeId)>,
+    /// The nodes that consider the cluster down.
+    down: BTreeSet<NodeId>,
+}
+
+impl<'a> MetricObserver<'a> {
+    pub(super) fn new(plan: &'a Plan, begins: Time) -> MetricObserver<'a> {
+        MetricObserver {
+            plan,
+            begins,
+            metrics: RunMetrics::default(),
+            nodes: vec![ObservedNodeState::default(); plan.nodes.len()],
+            states: vec![Vec::new(); plan.nodes.len()],
+            commands: BTreeMap::new(),
+            failed: BTreeSet::new(),
+            down: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the time since the scenario's start, if `at` is measured. After the load a run lasts
+    /// only while commands are open, so later events would depend on that.
+    fn measured(&self, at: Time) -> Option<Duration> {
+        let window = self.begins..=self.plan.limits.load_until;
+        window.contains(&at).then(|| at.since(self.begins))
+    }
+
+    fn event(&mut self, at: Time, topic: MetricTopic, subject: &str, kind: &str) {
+        if let Some(at) = self.measured(at) {
+            self.metrics.of(topic, subject).event(kind, at);
+        }
+    }
+
+    fn address(&self, addr: Addr) -> String {
+        match self.plan.addresses.node(addr) {
+            Some(node) => self.plan.node_name(node).to_owned(),
+            None => self.plan.addresses.text(addr),
+        }
+    }
+
+    fn pair(&self, node: NodeId, peer: NodeId) -> String {
+        let (node, peer) = (self.plan.node_name(node), self.plan.node_name(peer));
+        format!("{node} > {peer}")
+    }
+
+    fn change_state(
+        &mut self,
+        at: Time,
+        node: NodeId,
+        change: impl FnOnce(&mut ObservedNodeState),
+    ) {
+        if at > self.plan.limits.load_until {
+            return;
+        }
+        let index = usize::from(node.0);
+        change(&mut self.nodes[index]);
+        let (name, states) = (self.nodes[index].name(), &mut self.states[index]);
+        let at = at.max(self.begins);
+        // A real server is observed only between two iterations of its event loop.
+        if states.last().is_some_and(|(since, _)| *since == at) {
+            states.pop();
+        }
+        if states.last().is_none_or(|(_, last)| *last != name) {
+            states.push((at, name));
+        }
+    }
+
+    fn server_event(&mut self, at: Time, node: NodeId, event: ServerEvent) {
+        let name = self.plan.node_name(node);
+        if let ServerEvent::Role {
+            role,
+            primary,
+            link,
+            ..
+        } = event
+        {
+            self.change_state(at, node, |state| {
+                (state.role, state.primary) = (Some((role, link)), primary);
+            });
+        } else if let ServerEvent::Failover { state, how, .. } = event {
+            self.change_state(at, node, |node| node.failover = state);
+            if let Some(kind) = describe_failover_end(how) {
+                self.event(at, MetricTopic::State, name, kind);
+            }
+        } else if let ServerEvent::Resync { peer, how } = event
+            && let Some(replica) = self.plan.node_at(peer)
+        {
+            let pair = self.pair(replica, node);
+            self.event(at, MetricTopic::Replication, &pair, &describe_resync(how));
+        } else if let ServerEvent::Operator { command, reply, .. } = event {
+            self.operator_reply(at, node, command, reply);
+        } else if let ServerEvent::Cluster(event) = event {
+            self.cluster_event(at, node, event);
+        }
+    }
+
+    fn operator_reply(&mut self, at: Time, node: NodeId, command: CommandKind, reply: Reply) {
+        let text = match incomparable_type(command, reply) {
+            Some(kind) => kind.to_owned(),
+            None => reply.summary(|_| "to a node".to_owned()),
+        };
+        let kind = format!("{} replies {text}", command.name());
+        self.event(at, MetricTopic::Operator, self.plan.node_name(node), &kind);
+    }
+
+    fn cluster_event(&mut self, at: Time, node: NodeId, event: ClusterEvent) {
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "some versions do not log the other events"
+        )]
+        let (peer, kind) = match event {
+            ClusterEvent::Failed { peer } if self.failed.insert((node, peer)) => {
+                (Some(peer), "marks FAIL")
+            }
+            ClusterEvent::Reachable { peer } if self.failed.remove(&(node, peer)) => {
+                (Some(peer), "clears FAIL")
+            }
+            ClusterEvent::State {
+                state: ClusterHealth::Ok,
+            } if self.down.remove(&node) => (None, "cluster_state becomes ok"),
+            // The model has no event for the state in which a node starts.
+            ClusterEvent::State {
+                state: ClusterHealth::NotCovered | ClusterHealth::InMinority,
+            } if self.down.insert(node) => (None, "cluster_state becomes fail"),
+            ClusterEvent::ElectionPlanned { delay, rank, .. } => {
+                let kind = format!("plans an election at rank {rank}");
+                if self.measured(at).is_some() {
+                    let mut any = self.metrics.of(MetricTopic::Cluster, ANY_NODE);
+                    any.first(&format!("{kind}, first delay"), delay);
+                }
+                return self.cluster_milestone(at, node, None, &kind);
+            }
+            ClusterEvent::ElectionStarted { .. } => (None, "starts an election"),
+            ClusterEvent::ElectionWon { .. } => (None, "wins an election"),
+            ClusterEvent::Voted { to, .. } => (Some(to), "votes"),
+            ClusterEvent::EpochTaken { .. } => (None, "takes an epoch without a vote"),
+            // On the replica, the operator's reply shows this.
+            ClusterEvent::ManualFailoverStarted { replica } if replica != node => {
+                (Some(replica), "pauses for a manual failover")
+            }
+            ClusterEvent::ManualFailoverEnded {
+                how: ManualFailoverEnd::TimedOut,
+            } => (None, "a manual failover times out"),
+            _ => return,
+        };
+        self.cluster_milestone(at, node, peer, kind);
+    }
+
+    /// Records an event for its node, and for the whole cluster, where it varies less.
+    fn cluster_milestone(&mut self, at: Time, node: NodeId, peer: Option<NodeId>, kind: &str) {
+        let subject = match peer.filter(|peer| *peer != node) {
+            Some(peer) => self.pair(node, peer),
+            None => self.plan.node_name(node).to_owned(),
+        };
+        self.event(at, MetricTopic::Cluster, &subject, kind);
+        self.event(at, MetricTopic::Cluster, ANY_NODE, kind);
+    }
+
+    /// Records an event for all Sentinels together, because their leader is random.
+    fn sentinel_event(&mut self, at: Time, what: SentinelEvent, about: InstanceId) {
+        if what.is_process_event() {
+            return;
+        }
+        let has_subject = !what.is_refusal() && what != SentinelEvent::NewEpoch;
+        let subject = match about {
+            InstanceId::Node(node) if has_subject => {
+                format!("Sentinels > {}", self.plan.node_name(node))
+            }
+            InstanceId::Node(_) | InstanceId::Sentinel(_) => "Sentinels".to_owned(),
+        };
+        self.event(at, MetricTopic::Sentinel, &subject, what.name());
+    }
+
+    fn client_event(&mut self, client: ClientId, event: ClientEvent) {
+        let (kind, outcome, node) = if let ClientEvent::Hop { kind, from, .. } = event {
+            (kind, "redirected", Some(from))
+        } else if let ClientEvent::Ended {
+            kind,
+            outcome,
+            from,
+            ..
+        } = event
+        {
+            let served = outcome == CommandOutcome::Served;
+            let node = self.plan.addresses.node(from).filter(|_| served);
+            (kind, describe_outcome(outcome), node)
+        } else {
+            return;
+        };
+        let writes = ReadOrWrite::of(kind) == ReadOrWrite::Write;
+        let class = (self.plan.group_of(client.0).0, writes, outcome, node);
+        *self.commands.entry(class).or_default() += 1;
+    }
+
+    /// Records each node's changes of state, its time in each state, and its last state.
+    fn finish_states(&mut self) {
+        let end = self.plan.limits.load_until;
+        for (index, states) in self.states.iter().enumerate() {
+            let name = &self.plan.nodes[index].name;
+            let last = self.nodes[index];
+            let primary = last.primary.filter(|_| last.role.is_some());
+            if let Some(subject) = primary.map(|to| format!("{name} > {}", self.address(to))) {
+                let mut link = self.metrics.of(MetricTopic::State, &subject);
+                link.flag("replicates it at the end");
+            }
+            let mut node = self.metrics.of(MetricTopic::State, name);
+            node.flag(&format!("ends as {}", last.name()));
+            for (visit, (since, state)) in states.iter().enumerate() {
+                let next = states.get(visit + 1);
+                let lasts = next.map_or(end, |(at, _)| *at).since(*since);
+                let total = format!("time as {state}");
+                node.add(&total, MetricUnit::Nanoseconds, lasts.0);
+                if let Some((at, next)) = next {
+                    node.event(&format!("{state} > {next}"), at.since(self.begins));
+                }
+            }
+        }
+    }
+
+    fn finish_clients(&mut self, report: &RunReport) {
+        for (&(group, writes, outcome, node), &count) in &self.commands {
+            let mut subject = self.plan.groups[group].name.clone();
+            if let Some(node) = node {
+                subject = format!("{subject} > {}", self.plan.node_name(node));
+            }
+            let kind = format!("{} {outcome}", if writes { "writes" } else { "reads" });
+            let mut clients = self.metrics.of(MetricTopic::Clients, &subject);
+            clients.add(&kind, MetricUnit::Commands, count);
+        }
+        for group in &report.groups {
+            let mut clients = self.metrics.of(MetricTopic::Clients, &group.group);
+            for (kind, service) in [("reads", group.reads), ("writes", group.writes)] {
+                if service.latency.count > 0 || service.longest_outage_ns > 0 {
+                    let longest = Duration(service.longest_outage_ns);
+                    clients.first(&format!("longest outage of {kind}"), longest);
+                }
+            }
+        }
+        if !report.groups.is_empty() {
+            let mut all = self.metrics.of(MetricTopic::Clients, "all clients");
+            let longest = report.hops.max_chain;
+            all.add("longest redirect chain", MetricUnit::Events, longest);
+            let unfinished = report.commands.unfinished;
+            all.add("unfinished commands", MetricUnit::Commands, unfinished);
+        }
+    }
+
+    fn finish_checks(&mut self, report: &RunReport) {
+        let judged = |check: &CheckId| can_judge(self.plan, *check);
+        for check in CheckId::ALL.into_iter().filter(judged) {
+            let Some(&total) = report.findings_total.get(check.name()) else {
+                continue;
+            };
+            let first = report.findings.iter().find(|found| found.check == check);
+            let why = first.map(|found| found.why.clone()).unwrap_or_default();
+            self.metrics.findings.insert(check, (total, why));
+            let mut checks = self.metrics.of(MetricTopic::Check, "findings");
+            checks.add(check.name(), MetricUnit::Commands, total);
+        }
+    }
+
+    /// Returns the metrics of the run that `report` describes.
+    pub(super) fn finish(mut self, report: &RunReport) -> RunMetrics {
+        self.finish_states();
+        self.finish_clients(report);
+        self.finish_checks(report);
+        for step in &report.steps {
+            let subject = format!("timeline[{}]", step.index);
+            let outcome = serde_json::to_value(step.outcome).unwrap_or_default();
+            let kind = format!("outcome {}", outcome.as_str().unwrap_or_default());
+            self.metrics.of(MetricTopic::Step, &subject).flag(&kind);
+        }
+        self.metrics
+    }
+}
+
+/// The subject of metrics about a whole cluster.
+const ANY_NODE: &str = "any node";
+
+fn describe_failover_end(how: FailoverEnd) -> Option<&'static str> {
+    match how {
+        FailoverEnd::Underway => None,
+        FailoverEnd::Success => Some("FAILOVER succeeds"),
+        FailoverEnd::Aborted => Some("FAILOVER is aborted"),
+        FailoverEnd::TimedOut => Some("FAILOVER times out"),
+        FailoverEnd::Rejected => Some("FAILOVER is rejected"),
+        FailoverEnd::Forced => Some("FAILOVER is forced"),
+    }
+}
+
+fn describe_resync(how: Resync) -> String {
+    match how {
+        Resync::Partial => "partial resync".to_owned(),
+        // A server logs both in the same words.
+        Resync::NoBacklog | Resync::NotInBacklog => "full resync (backlog)".to_owned(),
+        Resync::NoHistory | Resync::OtherHistory | Resync::AheadOfHistory => {
+            format!("full resync ({})", how.name())
+        }
+    }
+}
+
+fn describe_outcome(outcome: CommandOutcome) -> &'static str {
+    match outcome {
+        CommandOutcome::Served => "served",
+        CommandOutcome::Error(error) => error.code(),
+        CommandOutcome::Redirect => "fail with a redirect",
+        CommandOutcome::TimedOut => "time out",
+        CommandOutcome::Disconnected => "lose their connection",
+        CommandOutcome::Unreachable => "cannot connect",
+    }
+}
+
+impl Sink for MetricObserver<'_> {
+    fn record(&mut self, record: &Record) {
+        let at = record.at;
+        match record.event {
+            Event::Node(node, event) => self.server_event(at, node, event),
+            Event::Client(client, event) => self.client_event(client, event),
+            Event::Sentinel { what, about, .. } => self.sentinel_event(at, what, about),
+            Event::Fault {
+                kind: FaultKind::Crash,
+                from,
+                ..
+            } => {
+                if let Some(node) = self.plan.node_at(from) {
+                    self.change_state(at, node, |state| *state = ObservedNodeState::default());
+                    self.failed.retain(|(by, _)| *by != node);
+                    self.down.remove(&node);
+                }
+            }
+            Event::Net(TcpEvent::Delivered {
+                from,
+                to,
+                message: Message::Request(request),
+                ..
+            }) => {
+                if let Command::Psync { failover: true, .. } = request.command
+                    && let (Some(from), Some(to)) = (self.plan.node_at(from), self.plan.node_at(to))
+                {
+                    let pair = self.pair(from, to);
+                    self.event(at, MetricTopic::Replication, &pair, "PSYNC FAILOVER");
+                }
+            }
+            Event::Net(_) | Event::Fault { .. } => {}
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! The plan that both sides of a comparison run.
+
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::scenario::{LIVE_FALLBACK, Plan};
+use rebound_sim::sentinel::SentinelRelease;
+use rebound_sim::world::ScenarioRunner;
+
+use super::metric::RunMetrics;
+use super::observer::MetricObserver;
+use crate::observe::live_plan::{postpone, warm_up_end};
+
+/// Time for the model's cluster nodes and Sentinels to connect, which they do in their first crons.
+const CONNECT: Duration = Duration::millis(300);
+
+/// A scenario, adjusted so that its runs on the model and on real servers can be compared.
+///
+/// Real servers are connected at time zero, whereas the model's connect then. Everything in the
+/// scenario is therefore postponed until they have, and nothing earlier is measured.
+#[derive(Clone, Debug)]
+pub struct ComparablePlan {
+    plan: Arc<Plan>,
+    begins: Time,
+}
+
+impl ComparablePlan {
+    /// Adjusts `plan` for servers of `version`, such as `9.1.0`, which also run its Sentinels.
+    ///
+    /// # Errors
+    /// The reason, if the scenario uses something that only real servers have.
+    pub fn new(plan: &Plan, version: &str) -> Result<ComparablePlan, String> {
+        if let Some(place) = plan.needs_real_servers() {
+            return Err(format!(
+                "{place}: the model has no logs, files or wall clock"
+            ));
+        }
+        let settings = plan.real.node_settings.iter().flatten();
+        if let Some((name, _)) = settings.chain(&plan.real.sentinel_settings).next() {
+            return Err(format!("server_config: the model ignores {name}"));
+        }
+        let begins = warm_up_end(plan) + CONNECT;
+        let mut plan = postpone(plan, begins.since(Time::ZERO));
+        // With default choices, all seeds would give one run, and a sample of one proves nothing.
+        plan.unnamed = LIVE_FALLBACK;
+        if let Some(cluster) = &mut plan.cluster {
+            cluster.loaded = true;
+        }
+        if let Some(sentinel) = &mut plan.sentinel {
+            sentinel.config.release = SentinelRelease::of_server(version);
+        }
+        let plan = Arc::new(plan);
+        Ok(ComparablePlan { plan, begins })
+    }
+
+    /// Returns the adjusted plan.
+    pub fn plan(&self) -> &Arc<Plan> {
+        &self.plan
+    }
+
+    /// Returns the time in the adjusted plan at which the scenario starts.
+    pub fn begins(&self) -> Time {
+        self.begins
+    }
+
+    /// Runs `seed` and measures it. `runner` must have been built for [`Self::plan`].
+    pub fn measure(&self, runner: &mut ScenarioRunner, seed: u64) -> RunMetrics {
+        let mut observer = MetricObserver::new(&self.plan, self.begins);
+        let report = runner.run(seed, &mut observer);
+        observer.finish(&report)
+    }
+}

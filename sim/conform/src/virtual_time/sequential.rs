@@ -1,0 +1,108 @@
+//! The stopping rule, which spends real runs only where the samples look different.
+//!
+//! The test has stages of fixed sizes, and each stage gets an equal part of the level. It stops at
+//! the first stage with a difference, or without a reason to continue. Stopping without a
+//! difference cannot cause a false one, so the level holds whatever the reason is.
+
+use std::iter::successors;
+
+use super::comparison::DistributionComparison;
+use super::metric::RunMetrics;
+
+/// The bound on the probability that a correct model differs in a comparison.
+const LEVEL: f64 = 0.005;
+/// With fewer real runs, nothing is significant among a few hundred rows.
+const MIN_REAL_RUNS: usize = 4;
+/// The number of real runs doubles up to this.
+const MAX_REAL_RUNS: usize = 32;
+/// Model runs for each real run, within the following bounds.
+const MODEL_RUNS_PER_REAL: usize = 25;
+const MIN_MODEL_RUNS: usize = 50;
+const MAX_MODEL_RUNS: usize = 400;
+
+/// The runs of one side, in the order of their seeds.
+pub trait RunSource {
+    /// The reason why a run has no result.
+    type Error;
+
+    /// Returns the first `count` runs, or all if there are fewer seeds. It executes each run once.
+    ///
+    /// # Errors
+    /// If a run fails.
+    fn first(&mut self, count: usize) -> Result<&[RunMetrics], Self::Error>;
+}
+
+/// A group-sequential test of the model against real servers.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct SequentialTest {
+    /// `true` if the test stops after one real run that lies within the model's range.
+    screens: bool,
+    least: usize,
+    most: usize,
+}
+
+impl SequentialTest {
+    /// The number of seeds that the first stage needs to find a difference.
+    pub const MIN_SEEDS: u64 = (MIN_REAL_RUNS * MODEL_RUNS_PER_REAL) as u64;
+
+    /// Returns a test with at least `real_runs` real runs.
+    pub fn at_least(real_runs: usize) -> SequentialTest {
+        let least = real_runs.max(MIN_REAL_RUNS);
+        SequentialTest {
+            screens: false,
+            least,
+            most: least.max(MAX_REAL_RUNS),
+        }
+    }
+
+    /// Returns a test for many scenarios, which continues after the first real run only if that is
+    /// unusual in the model. It misses more of the differences that only some seeds show.
+    pub fn screening() -> SequentialTest {
+        SequentialTest {
+            screens: true,
+            ..SequentialTest::at_least(MIN_REAL_RUNS)
+        }
+    }
+
+    /// Returns this test without the stages that have more than `real_runs` real runs.
+    #[must_use]
+    pub fn at_most(self, real_runs: usize) -> SequentialTest {
+        SequentialTest {
+            most: real_runs.clamp(self.least, self.most),
+            ..self
+        }
+    }
+
+    /// Compares the two sides, and returns the last stage.
+    ///
+    /// # Errors
+    /// If a run fails.
+    pub fn run<S: RunSource>(
+        self,
+        real: &mut S,
+        model: &mut S,
+    ) -> Result<DistributionComparison, S::Error> {
+        let mut stage = |runs: usize, stage_level: f64| {
+            let model_runs = (runs * MODEL_RUNS_PER_REAL).clamp(MIN_MODEL_RUNS, MAX_MODEL_RUNS);
+            let (real, model) = (real.first(runs)?, model.first(model_runs.max(runs))?);
+            Ok(DistributionComparison::of(real, model, LEVEL, stage_level))
+        };
+        if self.screens {
+            let screened = stage(1, 0.0)?;
+            if !screened.is_suspicious {
+                return Ok(screened);
+            }
+        }
+        let next = |runs: &usize| (*runs < self.most).then(|| (2 * runs).min(self.most));
+        let stage_level = LEVEL / successors(Some(self.least), next).count() as f64;
+        let mut runs = self.least;
+        loop {
+            let compared = stage(runs, stage_level)?;
+            let is_open = compared.is_suspicious || compared.lacks_common_event;
+            match next(&runs) {
+                Some(more) if is_open && !compared.differs() => runs = more,
+                Some(_) | None => return Ok(compared),
+            }
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Tests of the level and the power, with the model or synthetic runs on both sides.
+
+use std::convert::Infallible;
+
+use rebound_engine::{Duration, RandomChooser};
+use rebound_sim::scenario::parse;
+use rebound_sim::valkey::Behaviour;
+use rebound_sim::world::ScenarioRunner;
+
+use super::metric::{MetricTopic, MetricUnit};
+use super::*;
+
+/// Runs that a function makes from their positions.
+struct GeneratedRuns<'a>(Box<dyn FnMut(u64) -> RunMetrics + 'a>, Vec<RunMetrics>);
+
+impl RunSource for GeneratedRuns<'_> {
+    type Error = Infallible;
+
+    fn first(&mut self, count: usize) -> Result<&[RunMetrics], Infallible> {
+        let more = (self.1.len() as u64..count as u64).map(&mut self.0);
+        self.1.extend(more);
+        Ok(&self.1[..count])
+    }
+}
+
+fn compare<'a>(
+    test: SequentialTest,
+    real: impl FnMut(u64) -> RunMetrics + 'a,
+    model: impl FnMut(u64) -> RunMetrics + 'a,
+) -> DistributionComparison {
+    let mut real = GeneratedRuns(Box::new(real), Vec::new());
+    let Ok(compared) = test.run(&mut real, &mut GeneratedRuns(Box::new(model), Vec::new()));
+    compared
+}
+
+fn with(unit: MetricUnit, value: u64) -> RunMetrics {
+    let mut run = RunMetrics::default();
+    run.of(MetricTopic::State, "a").add("metric", unit, value);
+    run
+}
+
+/// Compares a hand-over that is held for 200 ms under two behaviours, with different seeds.
+fn hand_over(real: &str, model: &str) -> DistributionComparison {
+    let text = r#"{"name": "held", "network": {"latency": "5ms"},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "clients": [{"name": "app", "policy": "warm",
+            "workload": {"mix": {"get": 1}, "pace": {"closed": {"workers": 1, "think": "20ms"}}}}],
+        "timeline": [{"at": "200ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}},
+            {"when": {"node": "a", "failover_state": "failover-in-progress"},
+             "do": {"clog": {"from": "a", "to": "b", "lasts": "200ms"}}}],
+        "phases": {"faults_until": "1s", "load_until": "1s"}}"#;
+    let plan = parse(text, "held.json").expect("a scenario");
+    let plan = ComparablePlan::new(&plan, "9.0.3").expect("a comparable scenario");
+    let side = |name: &str, first: u64| {
+        let behaviour = Behaviour::named(name).expect("a behaviour");
+        let (plan, mut runner) = (&plan, ScenarioRunner::new(plan.plan().clone(), behaviour));
+        move |seed: u64| plan.measure(&mut runner, first + seed)
+    };
+    let test = SequentialTest::at_least(1);
+    compare(test, side(real, 1_000), side(model, 0))
+}
+
+#[test]
+fn a_fixed_server_and_the_buggy_model_differ_both_ways() {
+    for (real, model) in [("9.0", "8.0.0-rc1"), ("8.0.0-rc1", "9.0")] {
+        let compared = hand_over(real, model);
+        let kinds: Vec<&str> = compared.differences().map(|row| &*row.kind).collect();
+        assert!(kinds.contains(&"longest redirect chain"), "{kinds:?}");
+    }
+}
+
+#[test]
+fn a_model_agrees_with_itself_and_the_warm_up_is_not_measured() {
+    let compared = hand_over("9.0", "9.0");
+    assert!(!compared.differs(), "{}", compared.table(false));
+    let resyncs = (compared.rows.iter()).filter(|row| row.kind == "partial resync");
+    assert_eq!(Vec::from_iter(resyncs.map(|row| &*row.subject)), ["a > b"]);
+}
+
+#[test]
+fn real_runs_are_spent_only_on_suspicious_samples() {
+    let every = |period: u64| move |n: u64| with(MetricUnit::Events, (n % period == 0).into());
+    let never = |_| RunMetrics::default();
+    let (full, screening) = (SequentialTest::at_least(1), SequentialTest::screening());
+    let result = |compared: DistributionComparison| (compared.real_runs, compared.differs());
+    assert_eq!(result(compare(full, every(1), every(1))), (4, false));
+    assert_eq!(result(compare(screening, every(1), every(1))), (1, false));
+    assert_eq!(result(compare(screening, never, every(1))), (4, true));
+    assert_eq!(result(compare(full, every(5), never)), (16, true));
+    assert_eq!(result(compare(full, never, every(2))), (16, true));
+    assert_eq!(result(compare(full, every(99), never)), (32, false));
+    assert_eq!(
+        result(compare(full.at_most(8), never, every(2))),
+        (8, false)
+    );
+}
+
+#[test]
+fn times_and_counts_have_a_tolerance_and_occurrence_has_none() {
+    let differs = |unit, real, model| {
+        let test = SequentialTest::at_least(1);
+        compare(test, |_| with(unit, real), |_| with(unit, model)).differs()
+    };
+    let ms = |ms| Duration::millis(ms).0;
+    assert!(!differs(MetricUnit::Nanoseconds, ms(590), ms(500)));
+    assert!(differs(MetricUnit::Nanoseconds, ms(610), ms(500)));
+    assert!(!differs(MetricUnit::Commands, 100, 120));
+    assert!(differs(MetricUnit::Commands, 100, 130));
+    assert!(differs(MetricUnit::Commands, 1, 0) && differs(MetricUnit::Commands, 0, 1));
+    assert!(differs(MetricUnit::Events, 1, 2));
+}
+
+#[test]
+fn many_random_metrics_do_not_cause_a_difference() {
+    let random = |seed: u64| {
+        let mut chooser = RandomChooser::default();
+        let stream = chooser.stream("metrics");
+        chooser.reset(seed);
+        let mut run = RunMetrics::default();
+        for metric in 0..20 {
+            let mut node = run.of(MetricTopic::State, "a");
+            let value = chooser.below(stream, "value", 4).pow(3);
+            node.add(&metric.to_string(), MetricUnit::Events, value);
+        }
+        run
+    };
+    for first in (0..20).map(|trial| trial * 1_000) {
+        let test = SequentialTest::at_least(1).at_most(4);
+        let compared = compare(test, |n| random(first + 500 + n), |n| random(first + n));
+        assert!(!compared.differs(), "{}", compared.table(false));
+    }
+}
+
+#[test]
+fn settings_that_the_model_ignores_are_refused() {
+    let text = r#"{"name": "s", "nodes": [{"name": "a"}], "server_config": {"maxmemory": "1mb"}}"#;
+    let plan = parse(text, "s.json").expect("a scenario");
+    let why = ComparablePlan::new(&plan, "9.0.3").expect_err("an obstacle");
+    assert!(why.contains("maxmemory"), "{why}");
+}
