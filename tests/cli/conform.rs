@@ -131,6 +131,11 @@ fn a_server_that_ends_or_hangs_is_quoted() {
         said.contains("exited during startup") && said.contains("bad directive"),
         "{said}"
     );
+    // A script cannot run in virtual time, and options that need it prevent the fallback.
+    assert!(said.contains("comparing in real time"), "{said}");
+    let said = fails(&lab, &ends, &["--defects"]);
+    assert!(said.contains("cannot load Rebound's library"), "{said}");
+    assert!(!said.contains("bad directive"), "{said}");
     let hangs = fake(&lab, "hangs", VERSION, "echo starting; exec sleep 600");
     let said = fails(&lab, &hangs, &["--timeout", "1"]);
     assert!(
@@ -145,7 +150,7 @@ fn a_server_without_cluster_mode_is_quoted() {
     let lab = Lab::new();
     let refuses = "grep cluster-enabled \"$1\" && echo 'Bad directive'; exit 1";
     let server = fake(&lab, "old", VERSION, refuses);
-    let ended = lab.run(&["conform", "--server", &server, CLUSTER]);
+    let ended = lab.run(&["conform", "--real-time", "--server", &server, CLUSTER]);
     assert_eq!(ended.code, 2, "{}", ended.stdout);
     for part in [
         "exited during startup",
@@ -167,7 +172,7 @@ fn steps_that_cannot_run_live_are_named() {
     );
     lab.write("lossy.json", &lossy);
     let server = fake(&lab, "server", VERSION, "exit 1");
-    let ended = lab.run(&["conform", "--server", &server, "lossy.json"]);
+    let ended = lab.run(&["conform", "--real-time", "--server", &server, "lossy.json"]);
     assert_eq!(ended.code, 2, "{}", ended.stderr);
     assert!(
         ended.stderr.contains("cannot drop segments"),
@@ -227,7 +232,13 @@ fn configuration_is_applied_or_refused() {
     };
     for (field, name) in refused {
         write(field);
-        let ended = lab.run(&["conform", "--server", &server, "changed.json"]);
+        let ended = lab.run(&[
+            "conform",
+            "--real-time",
+            "--server",
+            &server,
+            "changed.json",
+        ]);
         assert_eq!(ended.code, 2, "{field}: {}", ended.stderr);
         assert!(ended.stderr.contains(name), "{field}: {}", ended.stderr);
         let list = lab.run(&["conform", "--list", "changed.json"]);
@@ -237,7 +248,13 @@ fn configuration_is_applied_or_refused() {
         write(field);
         let list = lab.run(&["conform", "--list", "changed.json"]);
         assert!(list.stdout.starts_with("can  "), "{field}: {}", list.stdout);
-        let ended = lab.run(&["conform", "--server", &server, "changed.json"]);
+        let ended = lab.run(&[
+            "conform",
+            "--real-time",
+            "--server",
+            &server,
+            "changed.json",
+        ]);
         assert!(
             ended.stderr.contains("was started"),
             "{field}: {}",
@@ -258,6 +275,8 @@ fn conflicting_options_are_refused() {
         &["conform", "--server", "x", "--random", "3..3"],
         &["conform", "--server", "x", "--random", "0..3", CLEAN],
         &["conform", "--server", "x", "--out", "y"],
+        &["conform", "--server", "x", "--real-time", "--defects"],
+        &["conform", "--server", "x", "--all", CLEAN],
     ] {
         let ended = lab.run(arguments);
         assert_eq!(ended.code, 2, "{arguments:?}: {}", ended.stdout);
@@ -301,7 +320,15 @@ fn a_signal_leaves_nothing_behind() {
         let mut child = Command::new(env!("CARGO_BIN_EXE_rebound"))
             .current_dir(lab.path(""))
             .env("TMPDIR", &folder)
-            .args(["conform", "--server", &hangs, scenario, "--timeout", "60"])
+            .args([
+                "conform",
+                "--real-time",
+                "--server",
+                &hangs,
+                scenario,
+                "--timeout",
+                "60",
+            ])
             .stderr(Stdio::piped())
             .spawn()
             .expect("a program to run");
@@ -330,7 +357,15 @@ fn servers_end_with_a_program_that_is_killed() {
     let mut child = Command::new(env!("CARGO_BIN_EXE_rebound"))
         .current_dir(lab.path(""))
         .env("TMPDIR", &folder)
-        .args(["conform", "--server", &hangs, CLEAN, "--timeout", "60"])
+        .args([
+            "conform",
+            "--real-time",
+            "--server",
+            &hangs,
+            CLEAN,
+            "--timeout",
+            "60",
+        ])
         .stderr(Stdio::null())
         .spawn()
         .expect("a program to run");
@@ -390,7 +425,8 @@ fn the_live_driver_causes_no_differences() {
     let scenarios = left_in(&folder);
     let lab = Lab::new();
     for server in real_servers() {
-        let mut command = lab.rebound(&["conform", "--jobs", "1", "--server", &server]);
+        let mut command =
+            lab.rebound(&["conform", "--real-time", "--jobs", "1", "--server", &server]);
         let ended = command.args(&scenarios).output().expect("an end");
         let said = String::from_utf8_lossy(&ended.stdout);
         assert_eq!(ended.status.code(), Some(0), "{said}");
@@ -406,7 +442,7 @@ fn a_server_that_dies_during_a_run_is_reported() {
     for server in real_servers() {
         let child = Command::new(env!("CARGO_BIN_EXE_rebound"))
             .current_dir(lab.path(""))
-            .args(["conform", "--server", &server, CLEAN])
+            .args(["conform", "--real-time", "--server", &server, CLEAN])
             .stderr(Stdio::piped())
             .spawn()
             .expect("a program to run");
@@ -429,7 +465,14 @@ fn random_scenarios_are_generated_run_live_and_shrunk() {
     let lab = Lab::new();
     for server in real_servers() {
         let random = |seeds: &str, more: &[&str]| {
-            let mut arguments = vec!["conform", "--server", &server, "--random", seeds];
+            let mut arguments = vec![
+                "conform",
+                "--real-time",
+                "--server",
+                &server,
+                "--random",
+                seeds,
+            ];
             arguments.extend(["--format", "json", "--out", "kept"]);
             arguments.extend(more);
             let ended = lab.run(&arguments);
@@ -459,7 +502,15 @@ fn a_clean_failover_of_real_servers_agrees() {
     let folder = temporary(&lab);
     for server in real_servers() {
         let mut command = lab.rebound(&[
-            "conform", "--server", &server, CLEAN, "--format", "json", "--record", "kept",
+            "conform",
+            "--real-time",
+            "--server",
+            &server,
+            CLEAN,
+            "--format",
+            "json",
+            "--record",
+            "kept",
         ]);
         let ended = command
             .env("TMPDIR", &folder)
@@ -478,13 +529,32 @@ fn a_clean_failover_of_real_servers_agrees() {
     }
 }
 
+#[test]
+fn a_fixed_server_differs_from_the_buggy_model_in_real_time() {
+    let lab = Lab::new();
+    for server in real_servers() {
+        let buggy = ["handover-slow", "--behaviour", "8.0.0-rc1"];
+        let ended =
+            lab.run(&[&["conform", "--real-time", "--server", &server], &buggy[..]].concat());
+        assert_eq!(ended.code, 1, "{}", ended.stdout);
+    }
+}
+
 /// Distributions are compared if there are enough runs. Otherwise the report says so.
 #[test]
 fn several_runs_of_real_servers_are_aggregated() {
     let lab = Lab::new();
     for server in real_servers() {
         for (repeat, code) in [("2", "not_compared"), ("5", "agrees")] {
-            let line = ["conform", "--server", &server, CLEAN, "--repeat", repeat];
+            let line = [
+                "conform",
+                "--real-time",
+                "--server",
+                &server,
+                CLEAN,
+                "--repeat",
+                repeat,
+            ];
             let (ended, report) = lab.json(&line);
             assert_eq!(ended, 0, "{report:#}");
             assert_valid(&lab, "conform", &report);

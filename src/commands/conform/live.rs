@@ -1,4 +1,4 @@
-//! `rebound conform --server`: runs every scenario on every server binary, in parallel, and
+//! `rebound conform --real-time`: runs every scenario on every server binary, in parallel, and
 //! compares each run with the model.
 
 use std::collections::BTreeMap;
@@ -17,15 +17,14 @@ use rebound_sim::scenario::{
     LiveRunObstacle, Plan, live_obstacles, portable_file_name, shell_path,
 };
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::Arguments;
 use super::list::UnsupportedPart;
 use super::random::{self, RandomScenarioTrial};
-use super::repeated::{RepeatCollector, RepeatedRuns};
-use super::report::ConformRun;
-use super::scenarios::load_live;
+use super::repeated::RepeatCollector;
+use super::report::{ConformResults, ConformRun};
+use super::scenarios::{load_live, with_overrides};
 use super::trial::{LagFreeLiveRun, LiveScenarioTrial};
 use crate::exit::Failure;
 use crate::output::Output;
@@ -46,44 +45,23 @@ struct LiveJob<'a> {
 /// them.
 type Envelopes = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<ModelRunEnvelope>>>>;
 
-/// The results of all jobs.
-pub struct LiveComparisons {
-    pub runs: Vec<ConformRun>,
-    /// With `--repeat`, one entry for each scenario and server.
-    pub together: Vec<RepeatedRuns>,
-    /// The first failure, which cancelled the remaining jobs.
-    pub failure: Option<Failure>,
-}
-
 /// Runs and compares all jobs. If one fails, the completed runs are returned with the failure.
 ///
 /// # Errors
-/// If a scenario or a server binary is invalid.
+/// If a scenario is invalid.
 pub fn run(
     arguments: &Arguments,
-    forced: Option<&'static Behaviour>,
+    binaries: &[ServerBinary],
     out: &Output,
-) -> Result<LiveComparisons, Failure> {
-    let mut plans = match arguments.random {
+) -> Result<ConformResults, Failure> {
+    let plans = match arguments.random {
         Some(_) => Vec::new(),
         None => load_live(&arguments.scenarios, &arguments.folder)?,
     };
-    crate::arguments::check_modelled(&arguments.overrides.parse()?)?;
-    for plan in &mut plans {
-        *plan = arguments.overrides.apply(plan)?.into();
+    let plans = with_overrides(&plans, &arguments.overrides)?;
+    for plan in &plans {
         check_supported(plan, arguments.seed)?;
     }
-    for folder in arguments.record.iter().chain(&arguments.out) {
-        let failed = |error: std::io::Error| {
-            Failure::usage(format!("cannot make folder {}: {error}", folder.display()))
-        };
-        std::fs::create_dir_all(folder).map_err(failed)?;
-    }
-    let binaries = arguments
-        .server
-        .iter()
-        .map(|path| ServerBinary::find(path, forced));
-    let binaries = binaries.collect::<Result<Vec<_>, _>>()?;
     let timeout = Duration::from_secs(arguments.timeout);
     if let Some(seeds) = &arguments.random {
         if let Some(folder) = &arguments.out {
@@ -103,14 +81,14 @@ pub fn run(
             let name = || format!("while running {}", random::name(item.seed));
             catch(name, || item.run(arguments.out.as_deref()))?
         });
-        return Ok(LiveComparisons {
+        return Ok(ConformResults {
             runs,
-            together: Vec::new(),
             failure,
+            ..ConformResults::default()
         });
     }
     let mut items = Vec::new();
-    for binary in &binaries {
+    for binary in binaries {
         for plan in &plans {
             let (driven, left_out) = plan_for_seed(plan, arguments.seed.unwrap_or(0));
             items.extend((1..=arguments.repeat).map(|n| LiveJob {
@@ -129,12 +107,13 @@ pub fn run(
         catch(name, || item.work(arguments, timeout, &envelopes, &repeats))?
     });
     let pairs = items.iter().filter(|item| item.n == 1);
-    Ok(LiveComparisons {
+    Ok(ConformResults {
         runs,
         together: pairs
             .filter_map(|item| repeats.take(item.binary, item.plan))
             .collect(),
         failure,
+        ..ConformResults::default()
     })
 }
 
@@ -265,6 +244,7 @@ impl LiveJob<'_> {
             findings,
             recording,
             random: None,
+            distributions: None,
         })
     }
 }

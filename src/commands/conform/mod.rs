@@ -1,5 +1,6 @@
 //! `rebound conform`: compares the model with real servers, live or recorded.
 
+mod hosted;
 mod list;
 mod live;
 mod random;
@@ -17,9 +18,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use rebound_batch::Seeds;
-use rebound_conform::live::end_servers_on_signals;
+use rebound_conform::live::{ServerBinary, end_servers_on_signals};
+use rebound_sim::valkey::Behaviour;
 
-use live::LiveComparisons;
+use hosted::HostedServers;
+use report::ConformResults;
 
 use crate::arguments::{OverrideArguments, behaviour_named};
 use crate::exit::{Exit, Failure};
@@ -36,10 +39,22 @@ pub struct Arguments {
     /// A valkey-server or redis-server binary to run; can be repeated
     #[arg(long, value_name = "PATH")]
     server: Vec<PathBuf>,
+    /// Run the servers in real time, behind proxies, instead of in virtual time
+    #[arg(long, requires = "server")]
+    real_time: bool,
+    /// Compare every scenario of the folder, and list those that cannot be compared
+    #[arg(long, requires = "server", conflicts_with_all = ["scenarios", "random", "real_time", "record"])]
+    all: bool,
+    /// The seeds of the runs, of which each side takes as many as it needs [default: 0..1000]
+    #[arg(long, value_name = "A..B", requires = "server", conflicts_with_all = ["seed", "real_time", "record"])]
+    seeds: Option<Seeds>,
+    /// Also inject each defect into the model, and report whether the comparison detects it
+    #[arg(long, requires = "server", conflicts_with_all = ["random", "real_time", "record"])]
+    defects: bool,
     /// Compare a recording, or a folder of them, instead; can be repeated
     #[arg(long, value_name = "FILE|DIR", conflicts_with_all = ["server", "scenarios", "seed", "repeat", "record", "timeout"])]
     recording: Vec<PathBuf>,
-    /// List which scenarios can run on real servers, and why the others cannot
+    /// List which scenarios can run in real time, and why the others cannot
     #[arg(long, conflicts_with_all = ["server", "recording", "seed", "repeat", "record", "timeout"])]
     list: bool,
     /// Generate a random scenario for each of these seeds
@@ -54,16 +69,16 @@ pub struct Arguments {
     /// Repeat this simulated run, and confirm or refute its findings
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Compare with this version of the model, whatever the server reports
+    /// Compare with this version of the model, whatever the server reports; can be repeated
     #[arg(long, value_name = "NAME", alias = "behavior")]
-    behaviour: Option<String>,
-    /// Run each scenario K times; with 5 or more, compare distributions too
+    behaviour: Vec<String>,
+    /// Run each scenario at least K times; in real time, 5 or more compare distributions too
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     repeat: u32,
-    /// Save the recordings in this folder
+    /// Save the recordings in this folder; implies --real-time
     #[arg(long, value_name = "DIR")]
     record: Option<PathBuf>,
-    /// Seconds that servers may take to start and to synchronize
+    /// Seconds that servers may take to start and to synchronize, in real time
     #[arg(long, value_name = "S", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=3600))]
     timeout: u64,
     /// Number of runs at a time
@@ -80,30 +95,28 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.list {
         return list::run(&arguments.scenarios, &arguments.folder, out);
     }
-    let forced = arguments
-        .behaviour
-        .as_deref()
-        .map(behaviour_named)
-        .transpose()?;
-    let comparisons = if arguments.recording.is_empty() {
-        end_servers_on_signals(|| {
-            print_message("stopped: the servers were shut down and their folders removed");
-        })?;
-        live::run(arguments, forced, out)?
+    let forced = arguments.behaviour.iter().map(|name| behaviour_named(name));
+    let forced = forced.collect::<Result<Vec<_>, _>>()?;
+    let mut results = if arguments.recording.is_empty() {
+        run_servers(arguments, &forced, out)?
     } else {
-        LiveComparisons {
-            runs: recorded::run(&arguments.recording, forced)?,
-            together: Vec::new(),
-            failure: None,
+        ConformResults {
+            runs: recorded::run(&arguments.recording, single(&forced)?)?,
+            ..ConformResults::default()
         }
     };
-    let report = ConformReport::new(comparisons.runs, comparisons.together);
+    let failure = results.failure.take();
+    let report = ConformReport::new(results);
     out.report(&report, |out| report.text(out))?;
-    if let Some(failure) = comparisons.failure {
+    if let Some(failure) = failure {
         return Err(failure);
     }
     if report.runs.is_empty() {
-        print_message("nothing to compare: no scenario says \"live\": true");
+        print_message(if report.skipped.is_empty() {
+            "nothing to compare: no scenario says \"live\": true"
+        } else {
+            "nothing to compare: every scenario was skipped"
+        });
         return Ok(Exit::NothingRan);
     }
     Ok(if report.differs() {
@@ -111,4 +124,48 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     } else {
         Exit::Clean
     })
+}
+
+/// Runs the servers in virtual time if the options and the platform allow it, or else in real time.
+fn run_servers(
+    arguments: &Arguments,
+    forced: &[&'static Behaviour],
+    out: &Output,
+) -> Result<ConformResults, Failure> {
+    if let Some(folder) = arguments.record.as_ref().or(arguments.out.as_ref()) {
+        let failed = |error: std::io::Error| {
+            Failure::usage(format!("cannot make folder {}: {error}", folder.display()))
+        };
+        std::fs::create_dir_all(folder).map_err(failed)?;
+    }
+    let binaries = arguments.server.iter();
+    let binaries = binaries.map(|path| ServerBinary::find(path, forced.first().copied()));
+    let binaries = binaries.collect::<Result<Vec<_>, _>>()?;
+    if !arguments.real_time && arguments.record.is_none() {
+        let needs_virtual_time =
+            arguments.all || arguments.defects || arguments.seeds.is_some() || forced.len() > 1;
+        match HostedServers::probe(&arguments.server, &binaries) {
+            Ok(servers) => return hosted::run(arguments, &servers, forced, out),
+            Err(failure) if needs_virtual_time => return Err(failure),
+            Err(failure) => print_message(&format!(
+                "warning: comparing in real time, which detects less: {}",
+                failure.message
+            )),
+        }
+    }
+    single(forced)?;
+    end_servers_on_signals(|| {
+        print_message("stopped: the servers were shut down and their folders removed");
+    })?;
+    live::run(arguments, &binaries, out)
+}
+
+/// Returns the value of `--behaviour` where only one is possible.
+fn single(forced: &[&'static Behaviour]) -> Result<Option<&'static Behaviour>, Failure> {
+    if forced.len() > 1 {
+        return Err(Failure::usage(
+            "--behaviour is given more than once: expected one for recordings and in real time",
+        ));
+    }
+    Ok(forced.first().copied())
 }

@@ -1,4 +1,4 @@
-//! `rebound conform --random`: runs random scenarios on live servers, then confirms and minimises
+//! `rebound conform --random --real-time`: runs random scenarios on live servers, then confirms and minimises
 //! any difference from the model.
 
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ pub struct RandomRun {
     pub smallest: Option<MinimalScenario>,
 }
 
-/// A minimised scenario in which real servers and the model differ in every run.
+/// A minimised scenario in which real servers and the model differ.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Smallest")]
 pub struct MinimalScenario {
@@ -88,7 +88,8 @@ pub fn save_all(seeds: &Seeds, folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn plan(scenario: &Value, seed: u64) -> Result<Arc<Plan>, Failure> {
+/// Parses a generated scenario.
+pub fn plan(scenario: &Value, seed: u64) -> Result<Arc<Plan>, Failure> {
     parse(&scenario.to_string(), &name(seed))
         .map(Arc::new)
         .map_err(|error| Failure::usage(error.to_string()))
@@ -139,7 +140,8 @@ impl RandomScenarioTrial<'_> {
             file: None,
         };
         if let Some(folder) = folder {
-            smallest.save(folder, self, &best.last.agreement)?;
+            let stem = format!("random-{}-{}", self.seed, self.binary.label);
+            smallest.save(folder, &stem, &best.last.agreement.table())?;
         }
         Ok(ConformRun {
             thrown_away,
@@ -219,18 +221,12 @@ impl MinimalScenario {
         }
     }
 
-    /// Writes the scenario, and a text file with the differences and the events.
-    fn save(
-        &mut self,
-        folder: &Path,
-        trial: &RandomScenarioTrial<'_>,
-        agreement: &ModelAgreement,
-    ) -> Result<(), Failure> {
-        let name = format!("random-{}-{}", trial.seed, trial.binary.label);
-        let path = folder.join(format!("{name}.json"));
+    /// Writes the scenario, and a text file with the comparison's `table` and the events.
+    pub fn save(&mut self, folder: &Path, stem: &str, table: &str) -> Result<(), Failure> {
+        let path = folder.join(format!("{stem}.json"));
         files::write_json(&path, &self.scenario)?;
-        let log = format!("{}{}", agreement.table(), self.stories.text());
-        files::write(&folder.join(format!("{name}.txt")), log.as_bytes())?;
+        let log = format!("{table}{}", self.stories.text());
+        files::write(&folder.join(format!("{stem}.txt")), log.as_bytes())?;
         self.file = Some(path.display().to_string());
         Ok(())
     }

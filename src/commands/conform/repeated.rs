@@ -13,6 +13,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::live::lock;
+use super::report::ConformRun;
 use crate::output::{Output, Style};
 
 /// A comparison of phase lengths and counts between repeated live runs and the model's runs.
@@ -42,6 +43,19 @@ pub enum RepeatVerdict {
 }
 
 impl RepeatedRuns {
+    /// Restates a comparison in virtual time, which always covers several runs.
+    pub fn of(run: &ConformRun) -> RepeatedRuns {
+        let real_runs = run.distributions.as_ref().map(|all| all.real_runs);
+        RepeatedRuns {
+            source: run.source.clone(),
+            label: run.agreement.label.clone(),
+            behaviour: run.agreement.behaviour,
+            scenario: run.agreement.variant.clone(),
+            runs: real_runs.unwrap_or(1) as u32,
+            observations: run.agreement.observations.clone(),
+        }
+    }
+
     pub fn verdict(&self) -> RepeatVerdict {
         let mut all = self.observations.iter();
         let agrees = all.any(|one| one.outcome == AspectOutcome::Agrees);

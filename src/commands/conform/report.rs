@@ -4,22 +4,38 @@ use std::path::Path;
 
 use rebound_conform::ModelAgreement;
 use rebound_conform::live::verdict::{FindingVerdict, LiveVerdict};
+use rebound_conform::virtual_time::DistributionComparison;
 use rebound_sim::scenario::escape;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::hosted::{DefectDetection, DifferenceKind};
 use super::list::UnsupportedPart;
 use super::random::RandomRun;
 use super::repeated::{RepeatVerdict, RepeatedRuns};
+use crate::exit::Failure;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};
+
+/// The results of all comparisons. The fields are those of [`ConformReport`].
+#[derive(Default)]
+pub struct ConformResults {
+    pub runs: Vec<ConformRun>,
+    pub together: Vec<RepeatedRuns>,
+    pub skipped: Vec<UnsupportedPart>,
+    pub kinds: Vec<DifferenceKind>,
+    pub defects: Vec<DefectDetection>,
+    /// The first failure, which cancelled the remaining comparisons.
+    pub failure: Option<Failure>,
+}
 
 /// The output of `rebound conform --format json`.
 #[derive(Serialize, JsonSchema)]
 pub struct ConformReport {
     /// Always `rebound.conform/1`.
     schema: String,
-    /// Each run of real servers, in the order of servers and scenarios.
+    /// Each run of real servers, in the order of servers and scenarios. In virtual time, one entry
+    /// covers all runs of a scenario on a server, against one behaviour.
     pub runs: Vec<ConformRun>,
     /// The number of runs that agree with the model.
     pub agree: u64,
@@ -30,6 +46,12 @@ pub struct ConformReport {
     pub thrown_away: u64,
     /// With `--repeat`, the comparison of distributions for each scenario and server.
     pub together: Vec<RepeatedRuns>,
+    /// With `--all` or `--random`, the scenarios that could not be compared.
+    pub skipped: Vec<UnsupportedPart>,
+    /// With `--random` in virtual time, the differences by kind.
+    pub kinds: Vec<DifferenceKind>,
+    /// With `--defects`, each defect that applies to the model of each server.
+    pub defects: Vec<DefectDetection>,
 }
 
 /// A run of real servers, compared with the model.
@@ -53,6 +75,8 @@ pub struct ConformRun {
     pub thrown_away: u32,
     /// With `--random`, the intermittent and persistent differences.
     pub random: Option<RandomRun>,
+    /// In virtual time, the values of both sides and the test's result for each observation.
+    pub distributions: Option<DistributionComparison>,
 }
 
 impl ConformRun {
@@ -67,6 +91,7 @@ impl ConformRun {
             recording: None,
             thrown_away: 0,
             random: None,
+            distributions: None,
         }
     }
 
@@ -82,7 +107,8 @@ impl ConformRun {
 }
 
 impl ConformReport {
-    pub fn new(runs: Vec<ConformRun>, together: Vec<RepeatedRuns>) -> ConformReport {
+    pub fn new(results: ConformResults) -> ConformReport {
+        let runs = results.runs;
         let agree = runs.iter().filter(|run| run.agrees()).count() as u64;
         ConformReport {
             schema: "rebound.conform/1".to_owned(),
@@ -90,7 +116,10 @@ impl ConformReport {
             differ: runs.len() as u64 - agree,
             thrown_away: runs.iter().map(|run| u64::from(run.thrown_away)).sum(),
             runs,
-            together,
+            together: results.together,
+            skipped: results.skipped,
+            kinds: results.kinds,
+            defects: results.defects,
         }
     }
 
@@ -111,23 +140,25 @@ impl ConformReport {
         for run in &self.runs {
             let agrees = run.agrees();
             if !agrees || full || !run.findings.is_empty() {
-                text.push_str(&run.text(out));
+                text.push_str(&run.text(full, out));
             } else if !out.quiet() {
                 text.push_str(&format!(
-                    "{}  {}, against {}: {} facts\n",
+                    "{}  {}: {} facts\n",
                     out.paint(Style::Good, "agrees"),
-                    run.agreement.title(),
-                    run.agreement.behaviour,
+                    run.title(),
                     grouped(run.agreement.compared().into())
                 ));
             }
         }
-        for together in &self.together {
+        // In virtual time, `together` only repeats the runs.
+        let is_live = self.runs.iter().all(|run| run.distributions.is_none());
+        for together in self.together.iter().filter(|_| is_live) {
             let full = self.together.len() == 1 && !out.quiet();
             if full || !out.quiet() || together.verdict() == RepeatVerdict::Differs {
                 text.push_str(&together.text(full, out));
             }
         }
+        text.push_str(&self.lists(out));
         text.push_str(&format!(
             "{} agree, {} differ\n",
             grouped(self.agree),
@@ -147,7 +178,7 @@ impl ConformReport {
                 count(self.thrown_away, "more run")
             ));
         }
-        if !self.together.is_empty() {
+        if is_live && !self.together.is_empty() {
             text.push_str(&format!(
                 "taken together: {} agree, {} differ, {} not compared\n",
                 grouped(self.count(RepeatVerdict::Agrees)),
@@ -157,16 +188,79 @@ impl ConformReport {
         }
         text
     }
+
+    /// Returns the lines about skipped scenarios, kinds of difference and injected defects.
+    fn lists(&self, out: &Output) -> String {
+        let mut text = String::new();
+        for UnsupportedPart { place, why } in &self.skipped {
+            let (word, why) = (out.paint(Style::Warning, "skipped"), escape(why));
+            text.push_str(&format!("{word}  {place}: {why}\n"));
+        }
+        for kind in &self.kinds {
+            let seeds: Vec<String> = kind.seeds.iter().map(u64::to_string).collect();
+            text.push_str(&format!(
+                "kind  {} against {}, {}: --random seeds {}\n",
+                kind.label,
+                kind.behaviour,
+                kind.kind,
+                seeds.join(", ")
+            ));
+        }
+        let same_model = |one: &DefectDetection, other: &DefectDetection| {
+            (&one.label, one.behaviour) == (&other.label, other.behaviour)
+        };
+        for defects in self.defects.chunk_by(same_model) {
+            for one in defects {
+                let result = match (&one.scenario, &one.row) {
+                    (Some(_), _) if out.quiet() => continue,
+                    (Some(scenario), Some(row)) => format!("{scenario}, {}", row.what()),
+                    _ => out.paint(Style::Warning, "not detected"),
+                };
+                text.push_str(&format!("  {:<28} {result}\n", one.defect));
+            }
+            let detected = defects.iter().filter(|one| one.row.is_some()).count();
+            text.push_str(&format!(
+                "{} detects {detected} of {} in {}\n",
+                defects[0].label,
+                count(defects.len() as u64, "defect"),
+                defects[0].behaviour
+            ));
+        }
+        text
+    }
 }
 
 impl ConformRun {
-    fn text(&self, out: &Output) -> String {
+    fn title(&self) -> String {
+        let agreement = &self.agreement;
+        match &self.distributions {
+            None => format!("{}, against {}", agreement.title(), agreement.behaviour),
+            Some(compared) => format!(
+                "{} {}, {} against {} of {}",
+                agreement.label,
+                agreement.variant,
+                count(compared.real_runs as u64, "run"),
+                compared.model_runs,
+                agreement.behaviour
+            ),
+        }
+    }
+
+    /// Returns the title and the rows. In virtual time, those that agree need `all_rows`.
+    pub fn table(&self, all_rows: bool) -> String {
+        match &self.distributions {
+            None => self.agreement.table(),
+            Some(compared) => format!("{}\n{}", self.title(), compared.table(all_rows)),
+        }
+    }
+
+    fn text(&self, all_rows: bool, out: &Output) -> String {
         let word = if self.agrees() {
             out.paint(Style::Good, "agrees")
         } else {
             out.paint(Style::Bad, "DIFFERS")
         };
-        let mut text = format!("{word}  {}", self.agreement.table());
+        let mut text = format!("{word}  {}", self.table(all_rows));
         for step in &self.left_out {
             text.push_str(&format!("  left out      {}: {}\n", step.place, step.why));
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_batch::check::scenario_files;
 use rebound_sim::scenario::Plan;
 
-use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, load};
+use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, check_modelled, load_plan};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 
@@ -23,10 +23,7 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
     } else {
         scenario_files(folder)?
     };
-    files
-        .iter()
-        .map(|file| Ok(load(file, None, &OverrideArguments::default())?.0))
-        .collect()
+    files.iter().map(|file| load_plan(file)).collect()
 }
 
 /// Like [`load_all`], but takes only scenarios with `"live": true` from the folder.
@@ -36,4 +33,14 @@ pub fn load_live(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fai
         plans.retain(|plan| plan.live);
     }
     Ok(plans)
+}
+
+/// Applies `--set`, whose settings the model must have, to each plan.
+pub fn with_overrides(
+    plans: &[Arc<Plan>],
+    overrides: &OverrideArguments,
+) -> Result<Vec<Arc<Plan>>, Failure> {
+    check_modelled(&overrides.parse()?)?;
+    let changed = plans.iter().map(|plan| Ok(overrides.apply(plan)?.into()));
+    changed.collect()
 }

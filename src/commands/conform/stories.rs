@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use rebound_conform::after_warm_up;
 use rebound_conform::live::LiveRun;
+use rebound_conform::virtual_time::ComparablePlan;
+use rebound_engine::Time;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::Sink;
@@ -21,12 +23,36 @@ use crate::render::text::format::instant;
 pub struct LiveAndModelEvents {
     /// The events observed on the real servers.
     real: Vec<StoryLine>,
-    /// The model's run with seed 0.
+    /// The model's run with the first seed.
     model: Vec<StoryLine>,
+    #[serde(skip)]
+    seed: u64,
 }
 
 /// The number of clients whose commands are included.
 const CLIENTS: u32 = 3;
+
+fn filter(plan: &Plan) -> StoryFilter {
+    StoryFilter::story((0..plan.clients().min(CLIENTS)).map(ClientId).collect())
+}
+
+/// Runs `seed` and returns its events, with times that count from `begins`.
+fn story(
+    plan: &Arc<Plan>,
+    begins: Time,
+    behaviour: &'static Behaviour,
+    seed: u64,
+) -> Vec<StoryLine> {
+    let mut filter = filter(plan);
+    filter.from = begins;
+    let mut sink = StorySink::new(plan, behaviour, filter, Vec::new());
+    ScenarioRunner::new(plan.clone(), behaviour).run(seed, &mut sink);
+    let mut lines = sink.finish();
+    for line in &mut lines {
+        line.at_ns = line.at_ns.saturating_sub(begins.0);
+    }
+    lines
+}
 
 impl LiveAndModelEvents {
     /// Collects the events of `live`, if there is a live run, and of the model under `behaviour`.
@@ -35,25 +61,30 @@ impl LiveAndModelEvents {
         behaviour: &'static Behaviour,
         live: Option<&LiveRun>,
     ) -> LiveAndModelEvents {
-        let clients = (0..plan.clients().min(CLIENTS)).map(ClientId);
-        let mut filter = StoryFilter::story(clients.collect());
-        let mut real = StorySink::new(plan, behaviour, filter.clone(), Vec::new());
+        let mut real = StorySink::new(plan, behaviour, filter(plan), Vec::new());
         for record in live.iter().flat_map(|live| &live.records) {
             real.record(record);
         }
         // A live run starts once the replicas have connected, so skip the model's warm-up.
         let (later, begins) = after_warm_up(plan);
-        let later = Arc::new(later);
-        filter.from = begins;
-        let mut model = StorySink::new(&later, behaviour, filter, Vec::new());
-        ScenarioRunner::new(later, behaviour).run(0, &mut model);
-        let mut model = model.finish();
-        for line in &mut model {
-            line.at_ns -= begins.0;
-        }
         LiveAndModelEvents {
             real: real.finish(),
-            model,
+            model: story(&Arc::new(later), begins, behaviour, 0),
+            seed: 0,
+        }
+    }
+
+    /// Runs `seed` on the `real` servers and on the `model`, and collects their events.
+    pub fn in_virtual_time(
+        plan: &ComparablePlan,
+        real: &'static Behaviour,
+        model: &'static Behaviour,
+        seed: u64,
+    ) -> LiveAndModelEvents {
+        LiveAndModelEvents {
+            real: story(plan.plan(), plan.begins(), real, seed),
+            model: story(plan.plan(), plan.begins(), model, seed),
+            seed,
         }
     }
 
@@ -62,7 +93,7 @@ impl LiveAndModelEvents {
         let mut text = String::new();
         for (title, lines) in [
             ("Real servers", &self.real),
-            ("The model, seed 0", &self.model),
+            (&format!("The model, seed {}", self.seed), &self.model),
         ] {
             text.push_str(&format!("\n{title}:\n"));
             for line in lines {

@@ -3,6 +3,7 @@
 //! The tests in `misbehaving` build their own programs. The others need real servers, are ignored
 //! by default, and use those in `REBOUND_SERVERS`, which `.ci/servers` provides.
 
+mod conform;
 mod library;
 mod misbehaving;
 mod runs;

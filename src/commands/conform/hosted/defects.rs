@@ -1,0 +1,93 @@
+//! `rebound conform --defects`: measures the comparison's power by injecting each defect into the
+//! model, and comparing that with the real runs of the sound model's comparison.
+
+use rebound_conform::virtual_time::{DistributionComparison, MetricRow, RunSource, SequentialTest};
+use rebound_sim::valkey::InjectedDefect;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::runs::{HostedTrial, SeededRuns};
+use crate::exit::{Exit, Failure};
+
+/// A defect that changes no metric in this many seeds is left to other scenarios.
+const SCREENED_SEEDS: usize = 8;
+/// A row detects a defect only if its p-value under the sound model is above this. Otherwise any
+/// fault of the model would detect all defects.
+const SOUND_P_VALUE: f64 = 0.05;
+
+/// The result of one injected defect on one server.
+#[derive(Serialize, JsonSchema)]
+pub struct DefectDetection {
+    /// The server's short version name.
+    pub label: String,
+    /// The behaviour into which the defect was injected.
+    pub behaviour: &'static str,
+    /// The defect's name.
+    pub defect: &'static str,
+    /// The first scenario that detects it, if any does.
+    pub scenario: Option<String>,
+    /// A row that differs with the defect and agrees without it.
+    pub row: Option<MetricRow>,
+}
+
+/// Tries each defect that no earlier scenario has detected, and updates `detections`. `baseline` is
+/// the comparison with the `sound` model.
+pub(super) fn detect(
+    trial: &mut HostedTrial<'_>,
+    sound: &mut SeededRuns,
+    baseline: &DistributionComparison,
+    test: SequentialTest,
+    detections: &mut Vec<DefectDetection>,
+) -> Result<(), Failure> {
+    for defect in InjectedDefect::ALL {
+        let Some(broken) = sound.behaviour.broken_by(defect) else {
+            continue;
+        };
+        let key = (
+            trial.binary.label.as_str(),
+            sound.behaviour.name,
+            defect.name(),
+        );
+        let is_this =
+            |known: &DefectDetection| (&*known.label, known.behaviour, known.defect) == key;
+        let index = detections.iter().position(is_this).unwrap_or_else(|| {
+            detections.push(DefectDetection {
+                label: key.0.to_owned(),
+                behaviour: key.1,
+                defect: key.2,
+                scenario: None,
+                row: None,
+            });
+            detections.len() - 1
+        });
+        if detections[index].row.is_some() {
+            continue;
+        }
+        let mut model = trial.model(broken);
+        let mut compare = || {
+            if model.first(SCREENED_SEEDS)? == sound.first(SCREENED_SEEDS)? {
+                return Ok(None);
+            }
+            let compared = test.run(&mut trial.real, &mut model)?;
+            let row = compared.differences().find(|row| agrees(baseline, row));
+            Ok::<_, Failure>(row.cloned())
+        };
+        let row = match compare() {
+            // A defect may break an assertion of the model, which is no comparison with a server.
+            Err(failure) if failure.exit == Exit::Internal => None,
+            outcome => outcome?,
+        };
+        if row.is_some() {
+            detections[index].scenario = Some(trial.real.plan.plan().name.clone());
+            detections[index].row = row;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether `row`'s metric agrees in `baseline`, or occurs on neither of its sides.
+fn agrees(baseline: &DistributionComparison, row: &MetricRow) -> bool {
+    let mut rows = baseline.rows.iter();
+    let same = rows.find(|other| (&other.subject, &other.kind) == (&row.subject, &row.kind));
+    same.is_none_or(|same| same.p_value > SOUND_P_VALUE)
+}

@@ -1,0 +1,186 @@
+//! `rebound conform --random` in virtual time: compares random scenarios, groups the differences by
+//! kind, and minimises the first scenario of each kind.
+
+use rebound_batch::{Seeds, files};
+use rebound_conform::virtual_time::{DistributionComparison, MetricRow, SequentialTest};
+use rebound_sim::valkey::Behaviour;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::{HostedComparisons, PROGRESS};
+use crate::commands::conform::random::{MinimalScenario, RandomRun, name, plan};
+use crate::commands::conform::report::{ConformResults, ConformRun};
+use crate::commands::conform::stories::LiveAndModelEvents;
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::panic::catch;
+
+/// The random scenarios whose first differing row is of one kind, on one server.
+#[derive(Serialize, JsonSchema)]
+pub struct DifferenceKind {
+    /// The kind of that row.
+    pub kind: String,
+    /// The server's short version name.
+    pub label: String,
+    /// The behaviour that it was compared with.
+    pub behaviour: &'static str,
+    /// The scenarios' seeds. The first one was minimised.
+    pub seeds: Vec<u64>,
+}
+
+/// A random scenario on one server, against one behaviour.
+#[derive(Copy, Clone)]
+struct FleetCase {
+    seed: u64,
+    server: usize,
+    behaviour: &'static Behaviour,
+}
+
+impl HostedComparisons<'_> {
+    /// Compares the scenario of each seed on all servers before the next seed.
+    pub(super) fn fleet(
+        &self,
+        seeds: &Seeds,
+        results: &mut ConformResults,
+        out: &Output,
+    ) -> Result<(), Failure> {
+        let bar = out.progress(seeds.count(), PROGRESS);
+        let outcome = seeds.0.clone().try_for_each(|seed| {
+            bar.set_message(name(seed));
+            let outcome = self.random_scenario(seed, results);
+            bar.inc(1);
+            outcome.map_err(|Failure { exit, message }| Failure {
+                exit,
+                message: format!("{message}; continue with --random {seed}..{}", seeds.0.end),
+            })
+        });
+        bar.finish_and_clear();
+        outcome
+    }
+
+    fn random_scenario(&self, seed: u64, results: &mut ConformResults) -> Result<(), Failure> {
+        let scenario = rebound_generate::hosted(seed);
+        if let Some(folder) = &self.arguments.out {
+            files::write_json(&folder.join(name(seed)), &scenario)?;
+        }
+        let plan = plan(&scenario, seed)?;
+        for server in 0..self.servers.binaries.len() {
+            let mut compared = Vec::new();
+            let outcome = self.trial(server, &plan).and_then(|mut trial| {
+                for behaviour in self.behaviours(server) {
+                    let mut model = trial.model(behaviour);
+                    let stage = SequentialTest::screening().run(&mut trial.real, &mut model)?;
+                    compared.push((behaviour, trial.result(behaviour, stage.clone()), stage));
+                }
+                Ok(())
+            });
+            self.skip_if_unsupported(outcome, &plan.name, server, results)?;
+            for (behaviour, run, stage) in compared {
+                let case = FleetCase {
+                    seed,
+                    server,
+                    behaviour,
+                };
+                let run = self.triage(case, &scenario, run, &stage, &mut results.kinds)?;
+                results.runs.push(run);
+            }
+        }
+        Ok(())
+    }
+
+    /// Completes `run`. A difference is added to `kinds`, saved, and minimised if its kind is new.
+    fn triage(
+        &self,
+        case: FleetCase,
+        scenario: &Value,
+        mut run: ConformRun,
+        compared: &DistributionComparison,
+        kinds: &mut Vec<DifferenceKind>,
+    ) -> Result<ConformRun, Failure> {
+        let (seed, label) = (case.seed, run.agreement.label.clone());
+        let Some(first) = compared.differences().next() else {
+            let outliers = compared.rows.iter().filter(|row| row.has_outlier);
+            run.random = Some(RandomRun {
+                seed,
+                once: outliers.map(MetricRow::what).collect(),
+                smallest: None,
+            });
+            return Ok(run);
+        };
+        let key = (&first.kind, &label, case.behaviour.name);
+        let is_same =
+            |known: &&mut DifferenceKind| (&known.kind, &known.label, known.behaviour) == key;
+        let mut scenario = scenario.clone();
+        if let Some(known) = kinds.iter_mut().find(is_same) {
+            known.seeds.push(seed);
+        } else {
+            let test = SequentialTest::screening().at_most(compared.real_runs);
+            scenario = self.minimise(case, scenario, &first.kind, test, &mut run)?;
+            kinds.push(DifferenceKind {
+                kind: first.kind.clone(),
+                label: label.clone(),
+                behaviour: case.behaviour.name,
+                seeds: vec![seed],
+            });
+        }
+        let real = self
+            .trial(case.server, plan(&scenario, seed)?.as_ref())?
+            .real;
+        let stories = || {
+            LiveAndModelEvents::in_virtual_time(
+                &real.plan,
+                real.behaviour,
+                case.behaviour,
+                real.seeds.start,
+            )
+        };
+        let mut smallest = MinimalScenario {
+            stories: catch(|| format!("while running {}", name(seed)), stories)?,
+            scenario,
+            file: None,
+        };
+        if let Some(folder) = &self.arguments.out {
+            let stem = match self.forced {
+                [] | [_] => format!("random-{seed}-{label}"),
+                _ => format!("random-{seed}-{label}-{}", case.behaviour.name),
+            };
+            smallest.save(folder, &stem, &run.table(true))?;
+        }
+        run.random = Some(RandomRun {
+            seed,
+            once: Vec::new(),
+            smallest: Some(smallest),
+        });
+        Ok(run)
+    }
+
+    /// Returns the smallest scenario found in which a row of `kind` differs, and stores its
+    /// comparison in `best`.
+    fn minimise(
+        &self,
+        case: FleetCase,
+        scenario: Value,
+        kind: &str,
+        test: SequentialTest,
+        best: &mut ConformRun,
+    ) -> Result<Value, Failure> {
+        let mut differs = |smaller: &Value| {
+            let mut trial = self.trial(case.server, plan(smaller, case.seed)?.as_ref())?;
+            let mut model = trial.model(case.behaviour);
+            let compared = test.run(&mut trial.real, &mut model)?;
+            let differs = compared.differences().any(|row| row.kind == kind);
+            if differs {
+                *best = trial.result(case.behaviour, compared);
+            }
+            Ok::<_, Failure>(differs)
+        };
+        rebound_generate::smallest(scenario, self.arguments.tries, |smaller| {
+            match differs(smaller) {
+                // Real servers cannot run the smaller scenario.
+                Err(failure) if failure.exit == Exit::Usage => Ok(false),
+                outcome => outcome,
+            }
+        })
+    }
+}

@@ -1,0 +1,185 @@
+//! `rebound conform --server` in virtual time: runs each scenario on real servers and on the model
+//! with the same seeds, and compares the distributions.
+
+mod defects;
+mod fleet;
+mod runs;
+mod servers;
+
+pub use defects::DefectDetection;
+pub use fleet::DifferenceKind;
+pub use servers::HostedServers;
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use rebound_conform::live::verdict::judge_findings_by_runs;
+use rebound_conform::live::with_faults_of_seed;
+use rebound_conform::virtual_time::SequentialTest;
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::NoTrace;
+use rebound_sim::valkey::Behaviour;
+use rebound_sim::world::ScenarioRunner;
+
+use super::Arguments;
+use super::list::UnsupportedPart;
+use super::repeated::RepeatedRuns;
+use super::report::ConformResults;
+use super::scenarios::{load_all, load_live, with_overrides};
+use crate::exit::{Exit, Failure};
+use crate::interrupts;
+use crate::output::Output;
+use crate::panic::catch;
+use runs::HostedTrial;
+
+const PROGRESS: &str = "{bar:24} {pos}/{len} scenarios  {msg}";
+
+/// The number of seeds without `--seeds`, which is the largest value of `--repeat`.
+const SEEDS: u64 = 1_000;
+
+/// The options that all comparisons of one command share.
+struct HostedComparisons<'a> {
+    arguments: &'a Arguments,
+    servers: &'a HostedServers,
+    /// The values of `--behaviour`.
+    forced: &'a [&'static Behaviour],
+    seeds: Range<u64>,
+}
+
+/// Runs all comparisons. If one fails, the completed ones are returned with the failure.
+///
+/// # Errors
+/// If a scenario or an option is invalid.
+pub fn run(
+    arguments: &Arguments,
+    servers: &HostedServers,
+    forced: &[&'static Behaviour],
+    out: &Output,
+) -> Result<ConformResults, Failure> {
+    let comparisons = HostedComparisons {
+        arguments,
+        servers,
+        forced,
+        seeds: seeds(arguments)?,
+    };
+    let plans = match (&arguments.random, arguments.all) {
+        (Some(_), _) => Vec::new(),
+        (None, true) => load_all(&[], &arguments.folder)?,
+        (None, false) => load_live(&arguments.scenarios, &arguments.folder)?,
+    };
+    let plans = with_overrides(&plans, &arguments.overrides)?;
+    interrupts::enable_graceful_stop()?;
+    let mut results = ConformResults::default();
+    let outcome = match &arguments.random {
+        Some(seeds) => comparisons.fleet(seeds, &mut results, out),
+        None => comparisons.scenarios(&plans, &mut results, out),
+    };
+    results.failure = outcome.err();
+    Ok(results)
+}
+
+/// Returns the seeds of the runs, and checks that there are enough to find a difference.
+fn seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
+    let Some(seeds) = &arguments.seeds else {
+        let first = arguments.seed.unwrap_or(0).min(u64::MAX - SEEDS);
+        return Ok(first..first + SEEDS);
+    };
+    let needed = SequentialTest::MIN_SEEDS.max(arguments.repeat.into());
+    if seeds.count() < needed {
+        return Err(Failure::usage(format!(
+            "--seeds {seeds}: too few for the comparison; expected at least {needed} seeds"
+        )));
+    }
+    Ok(seeds.0.clone())
+}
+
+impl HostedComparisons<'_> {
+    /// Returns the behaviours that a server is compared with.
+    fn behaviours(&self, server: usize) -> Vec<&'static Behaviour> {
+        match self.forced {
+            [] => vec![self.servers.binaries[server].behaviour],
+            forced => forced.to_vec(),
+        }
+    }
+
+    /// Turns the failure of a scenario that the user did not name into an entry of `skipped`.
+    fn skip_if_unsupported(
+        &self,
+        outcome: Result<(), Failure>,
+        scenario: &str,
+        server: usize,
+        results: &mut ConformResults,
+    ) -> Result<(), Failure> {
+        match outcome {
+            Err(failure) if failure.exit == Exit::Usage => {
+                results.skipped.push(UnsupportedPart {
+                    place: format!("{scenario} on {}", self.servers.binaries[server].label),
+                    why: failure.message,
+                });
+                Ok(())
+            }
+            outcome => outcome,
+        }
+    }
+
+    fn scenarios(
+        &self,
+        plans: &[Arc<Plan>],
+        results: &mut ConformResults,
+        out: &Output,
+    ) -> Result<(), Failure> {
+        let servers = self.servers.binaries.len();
+        let bar = out.progress((servers * plans.len()) as u64, PROGRESS);
+        let mut pairs = (0..servers).flat_map(|server| plans.iter().map(move |p| (server, p)));
+        let outcome = pairs.try_for_each(|(server, plan)| {
+            bar.set_message(plan.name.clone());
+            let outcome = self.scenario(server, plan, results);
+            bar.inc(1);
+            if self.arguments.all {
+                self.skip_if_unsupported(outcome, &plan.name, server, results)
+            } else {
+                outcome
+            }
+        });
+        bar.finish_and_clear();
+        outcome
+    }
+
+    /// Compares one scenario on one server with each behaviour. All share the real runs.
+    fn scenario(
+        &self,
+        server: usize,
+        plan: &Arc<Plan>,
+        results: &mut ConformResults,
+    ) -> Result<(), Failure> {
+        let arguments = self.arguments;
+        let fixed = arguments.seed.map(|seed| with_faults_of_seed(plan, seed));
+        let mut trial = self.trial(server, fixed.as_ref().unwrap_or(plan))?;
+        let test = SequentialTest::at_least(arguments.repeat as usize);
+        for behaviour in self.behaviours(server) {
+            let mut model = trial.model(behaviour);
+            let compared = test.run(&mut trial.real, &mut model)?;
+            if arguments.defects {
+                let detections = &mut results.defects;
+                defects::detect(&mut trial, &mut model, &compared, test, detections)?;
+            }
+            let mut run = trial.result(behaviour, compared);
+            if let Some(seed) = arguments.seed {
+                let simulate =
+                    || ScenarioRunner::new(plan.clone(), behaviour).run(seed, &mut NoTrace);
+                let report = catch(|| format!("while running {}", plan.path), simulate)?;
+                run.findings = judge_findings_by_runs(&report, plan, trial.real.executed());
+            }
+            if arguments.repeat > 1 {
+                results.together.push(RepeatedRuns::of(&run));
+            }
+            results.runs.push(run);
+        }
+        Ok(())
+    }
+
+    fn trial(&self, server: usize, plan: &Plan) -> Result<HostedTrial<'_>, Failure> {
+        let jobs = usize::from(self.arguments.jobs);
+        HostedTrial::new(self.servers, server, plan, self.seeds.clone(), jobs)
+    }
+}

@@ -1,0 +1,165 @@
+//! The runs of one scenario on real servers and on the model.
+
+use std::ops::{ControlFlow, Range};
+
+use rebound_batch::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder};
+use rebound_conform::ModelAgreement;
+use rebound_conform::live::ServerBinary;
+use rebound_conform::recording::DRIVEN;
+use rebound_conform::virtual_time::{
+    ComparablePlan, DistributionComparison, RunMetrics, RunSource,
+};
+use rebound_sim::results::{CheckId, can_judge};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+use rebound_sim::world::ScenarioRunner;
+
+use super::servers::HostedServers;
+use crate::commands::conform::list::UnsupportedPart;
+use crate::commands::conform::report::ConformRun;
+use crate::exit::{Exit, Failure};
+use crate::interrupts::interrupted;
+use crate::panic::catch;
+
+/// The runs of a plan under one behaviour, which are executed in parallel when first needed.
+pub struct SeededRuns {
+    pub plan: ComparablePlan,
+    pub behaviour: &'static Behaviour,
+    pub seeds: Range<u64>,
+    jobs: usize,
+    runs: Vec<RunMetrics>,
+}
+
+impl SeededRuns {
+    /// Returns all runs so far.
+    pub fn executed(&self) -> &[RunMetrics] {
+        &self.runs
+    }
+}
+
+/// A collector that appends runs until Ctrl-C is pressed.
+struct RunAppender<'a>(&'a mut Vec<RunMetrics>);
+
+impl JobResultCollector<RunMetrics> for RunAppender<'_> {
+    fn done(&mut self, _: usize, run: RunMetrics) {
+        self.0.push(run);
+    }
+
+    fn tick(&mut self) -> ControlFlow<()> {
+        if interrupted() {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        }
+    }
+}
+
+impl RunSource for SeededRuns {
+    type Error = Failure;
+
+    fn first(&mut self, count: usize) -> Result<&[RunMetrics], Failure> {
+        let (plan, behaviour) = (&self.plan, self.behaviour);
+        let end = self.seeds.start.saturating_add(count as u64);
+        let seeds = self.seeds.start + self.runs.len() as u64..end.min(self.seeds.end);
+        let measure = |runner: &mut Option<ScenarioRunner>, seed: u64| {
+            let path = &plan.plan().path;
+            let what = || {
+                format!(
+                    "while running seed {seed} of {path} under {}",
+                    behaviour.name
+                )
+            };
+            catch(what, || {
+                let new = || ScenarioRunner::new(plan.plan().clone(), behaviour);
+                plan.measure(runner.get_or_insert_with(new), seed)
+            })
+        };
+        let outcome = Pool::new(self.jobs, ResultOrder::OfJobs).run(
+            seeds,
+            || None,
+            |runner, seed, _| JobOutcome::from(measure(runner, seed)),
+            &mut RunAppender(&mut self.runs),
+        );
+        if interrupted() {
+            return Err(Failure {
+                exit: Exit::Inconclusive,
+                message: "interrupted".to_owned(),
+            });
+        }
+        outcome?;
+        Ok(&self.runs[..count.min(self.runs.len())])
+    }
+}
+
+/// One scenario on one server, whose runs serve any number of comparisons.
+pub struct HostedTrial<'a> {
+    pub binary: &'a ServerBinary,
+    pub real: SeededRuns,
+    left_out: Vec<UnsupportedPart>,
+}
+
+impl<'a> HostedTrial<'a> {
+    /// Prepares `plan` for the binary with the index `server`.
+    ///
+    /// # Errors
+    /// If the model cannot run the scenario as real servers do.
+    pub fn new(
+        servers: &'a HostedServers,
+        server: usize,
+        plan: &Plan,
+        seeds: Range<u64>,
+        jobs: usize,
+    ) -> Result<HostedTrial<'a>, Failure> {
+        let (binary, mut plan) = (&servers.binaries[server], plan.clone());
+        let (behaviour, left_out) = servers.assign(server, &mut plan)?;
+        let cannot = |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
+        let real = SeededRuns {
+            plan: ComparablePlan::new(&plan, &binary.label).map_err(cannot)?,
+            behaviour,
+            seeds,
+            jobs,
+            runs: Vec::new(),
+        };
+        Ok(HostedTrial {
+            binary,
+            real,
+            left_out,
+        })
+    }
+
+    /// Returns the model's side under `behaviour`.
+    pub fn model(&self, behaviour: &'static Behaviour) -> SeededRuns {
+        SeededRuns {
+            plan: self.real.plan.clone(),
+            behaviour,
+            seeds: self.real.seeds.clone(),
+            jobs: self.real.jobs,
+            runs: Vec::new(),
+        }
+    }
+
+    /// Returns the report's entry for a comparison with `behaviour`.
+    pub fn result(&self, behaviour: &Behaviour, compared: DistributionComparison) -> ConformRun {
+        let plan = self.real.plan.plan();
+        let agreement = ModelAgreement {
+            label: self.binary.label.clone(),
+            version: self.binary.version.clone(),
+            behaviour: behaviour.name,
+            scenario: DRIVEN.to_owned(),
+            variant: plan.name.clone(),
+            n: 1,
+            observations: compared.observations(),
+        };
+        let not_judged = CheckId::ALL.into_iter().filter(|id| !can_judge(plan, *id));
+        let not_judged = not_judged.map(|check| UnsupportedPart {
+            place: check.name().to_owned(),
+            why: "cannot be observed from outside a server".to_owned(),
+        });
+        ConformRun {
+            not_judged: not_judged.collect(),
+            left_out: self.left_out.clone(),
+            distributions: Some(compared),
+            ..ConformRun::new(&self.binary.path, agreement)
+        }
+    }
+}

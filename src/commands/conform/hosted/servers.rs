@@ -1,0 +1,94 @@
+//! The server binaries of a comparison in virtual time.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use rebound_conform::live::ServerBinary;
+use rebound_host::ServerBinarySelection;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+
+use crate::commands::conform::list::UnsupportedPart;
+use crate::exit::Failure;
+use crate::output::print_message;
+
+/// The index of a default binary, and of the binary of each node that has another.
+type BinaryAssignment = (usize, Vec<(String, usize)>);
+
+/// The values of `--server`, all of which can run in virtual time.
+pub struct HostedServers {
+    pub(super) binaries: Vec<ServerBinary>,
+    /// The paths as given. A server takes its mode from its file name, so links are not resolved.
+    programs: Vec<PathBuf>,
+    /// Probing starts the binaries, so it happens once for each assignment.
+    probed: RefCell<BTreeMap<BinaryAssignment, &'static Behaviour>>,
+}
+
+impl HostedServers {
+    /// Checks that `binaries`, which were found at `paths`, can run in virtual time.
+    ///
+    /// # Errors
+    /// If the platform or a binary does not allow that.
+    pub fn probe(paths: &[PathBuf], binaries: &[ServerBinary]) -> Result<HostedServers, Failure> {
+        let absolute = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
+        let servers = HostedServers {
+            binaries: binaries.to_vec(),
+            programs: paths.iter().map(absolute).collect(),
+            probed: RefCell::default(),
+        };
+        for server in 0..paths.len() {
+            servers.behaviour((server, Vec::new()))?;
+        }
+        Ok(servers)
+    }
+
+    fn behaviour(&self, assignment: BinaryAssignment) -> Result<&'static Behaviour, Failure> {
+        let mut probed = self.probed.borrow_mut();
+        if let Some(behaviour) = probed.get(&assignment) {
+            return Ok(behaviour);
+        }
+        let mut selection = ServerBinarySelection::new(&self.programs[assignment.0]);
+        let overrides = assignment.1.iter();
+        let overrides =
+            overrides.map(|(node, server)| (node.clone(), self.programs[*server].clone()));
+        selection.overrides = overrides.collect();
+        if probed.is_empty() {
+            selection.warn = |warning| print_message(&format!("warning: {warning}"));
+        }
+        let behaviour = selection.behaviour();
+        let behaviour = behaviour.map_err(|error| Failure::usage(error.to_string()))?;
+        probed.insert(assignment, behaviour);
+        Ok(behaviour)
+    }
+
+    /// Returns the real servers for `plan`, with `server` as the default binary.
+    ///
+    /// A node with its own `behaviour` gets the first binary of that version. If there is none, the
+    /// field is removed from `plan` and returned as left out.
+    pub(super) fn assign(
+        &self,
+        server: usize,
+        plan: &mut Plan,
+    ) -> Result<(&'static Behaviour, Vec<UnsupportedPart>), Failure> {
+        let (mut overrides, mut left_out) = (Vec::new(), Vec::new());
+        for (index, node) in plan.nodes.iter_mut().enumerate() {
+            let Some(own) = node.behaviour else {
+                continue;
+            };
+            let is_own = |binary: &ServerBinary| {
+                Behaviour::of_server(&binary.version).is_some_and(|of| of.name == own.name)
+            };
+            if let Some(other) = self.binaries.iter().position(is_own) {
+                overrides.push((node.name.clone(), other));
+            } else {
+                node.behaviour = None;
+                left_out.push(UnsupportedPart {
+                    place: format!("nodes[{index}].behaviour"),
+                    why: format!("no --server has version {}", own.name),
+                });
+            }
+        }
+        Ok((self.behaviour((server, overrides))?, left_out))
+    }
+}

@@ -1,0 +1,81 @@
+//! `rebound conform` in virtual time. These tests need Valkey 9.1.0.
+
+use serde_json::{Value, json};
+
+use super::{Workspace, server};
+
+/// Writes `s.json`, in which a hand-over is held for half a second.
+fn held_hand_over() -> Workspace {
+    let workspace = Workspace::new();
+    let scenario = json!({
+        "name": "s",
+        "network": {"latency": "2ms"},
+        "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+        "clients": [
+            {"name": "app", "policy": "warm"},
+            {"name": "reader", "policy": "warm", "workload": {"mix": {"get": 1}}},
+        ],
+        "timeline": [
+            {"at": "200ms", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}},
+            {
+                "when": {"node": "old", "failover_state": "failover-in-progress"},
+                "do": {"clog": {"from": "old", "to": "new", "lasts": "500ms"}},
+            },
+        ],
+        "phases": {"faults_until": "2s", "load_until": "2500ms"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    workspace
+}
+
+fn find<'a>(list: &'a Value, field: &str, value: &str) -> &'a Value {
+    let mut entries = list.as_array().unwrap().iter();
+    let found = entries.find(|entry| entry[field] == value);
+    found.unwrap_or_else(|| panic!("no {field} {value} in {list:#}"))
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_fixed_server_agrees_with_its_model_and_not_with_the_buggy_one() {
+    let line = "conform s.json --behaviour 9.1 --behaviour 8.0.0-rc1 --seed 3";
+    let report = held_hand_over().json(line, &server("9.1.0"));
+    assert_eq!(
+        (&report["agree"], &report["differ"]),
+        (&json!(1), &json!(1))
+    );
+    let buggy = &report["runs"][1];
+    let bounce = find(&buggy["distributions"]["rows"], "kind", "bounce");
+    assert_eq!(
+        (&bounce["real"], &bounce["differs"]),
+        (&json!("never"), &json!(true))
+    );
+    let finding = find(&buggy["findings"], "check", "bounce");
+    assert_eq!(finding["verdict"], "refuted");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn only_the_defects_that_a_scenario_reaches_are_detected() {
+    let report = held_hand_over().json("conform s.json --defects", &server("9.1.0"));
+    let scenario = |defect| &find(&report["defects"], "defect", defect)["scenario"];
+    assert_eq!(scenario("hand-over-redirects"), "s");
+    assert_eq!(scenario("second-vote"), &Value::Null);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_random_difference_is_grouped_minimised_and_saved() {
+    let workspace = Workspace::new();
+    let line = "conform --random 6..7 --behaviour 6.2 --tries 3 --out kept";
+    let report = workspace.json(line, &server("9.1.0"));
+    assert_eq!(report["kinds"][0]["seeds"], json!([6]), "{report:#}");
+    let file = report["runs"][0]["random"]["smallest"]["file"]
+        .as_str()
+        .unwrap();
+    let read = |file: &str| std::fs::read_to_string(workspace.path().join(file)).unwrap();
+    assert!(read(file).len() < read("kept/random-6.json").len());
+    let account = read(&file.replace(".json", ".txt"));
+    for part in ["DIFFERS", "Real servers:", "The model, seed 0:"] {
+        assert!(account.contains(part), "{part}: {account}");
+    }
+}
