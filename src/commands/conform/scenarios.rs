@@ -23,7 +23,10 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
     } else {
         scenario_files(folder)?
     };
-    files.iter().map(|file| load_plan(file)).collect()
+    files
+        .iter()
+        .map(|file| load_plan(file, &OverrideArguments::default()))
+        .collect()
 }
 
 /// Like [`load_all`], but takes only scenarios with `"live": true` from the folder.
