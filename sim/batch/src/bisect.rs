@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::{BEHAVIOURS, Behaviour, BehaviourRule, Remedies, Remedy};
+use rebound_sim::valkey::{Behaviour, BehaviourRule, Remedy};
 use rebound_sim::world::ScenarioRunner;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -155,8 +155,8 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let (versions, turns, remedies) = match same {
         None => Default::default(),
         Some(_) => {
-            let all: Vec<&Behaviour> = (BEHAVIOURS.iter())
-                .filter(|behaviour| behaviour.remedies == Remedies::NONE)
+            let all: Vec<&Behaviour> = (options.behaviour.base.lineage())
+                .filter_map(|base| Behaviour::named(base.name()))
                 .collect();
             let versions = bisection.try_all(&all)?;
             let turns = bisection.find_boundaries(&all, &versions)?;

@@ -180,7 +180,7 @@ pub enum ClientEvent {
         /// The message's ID.
         message: MessageId,
     },
-    /// The connection of a subscription has closed.
+    /// The connection of a subscription has closed, or the node has ended the subscription.
     SubscriptionLost {
         /// The channel.
         channel: u32,

@@ -207,15 +207,6 @@ pub fn check_in_cluster(
         );
     }
     let mix = &workload.mix;
-    if let Some((name, _)) = [("subscribe", mix.subscribe), ("publish", mix.publish)]
-        .iter()
-        .find(|(_, share)| *share > 0)
-    {
-        return Err(format!(
-            "workload.mix has {name}, but messages travel over the cluster bus, which is not \
-             modelled: expected 0 in a cluster"
-        ));
-    }
     for (command, share, field, count) in [
         ("mget", mix.mget, "mget_keys", workload.mget_keys),
         (
@@ -291,6 +282,7 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
         ("multi", mix.multi),
         ("blpop", mix.blpop),
         ("subscribe", mix.subscribe),
+        ("ssubscribe", mix.ssubscribe),
     ];
     if let Some((name, _)) = alone
         .iter()

@@ -100,6 +100,10 @@ pub struct CommandMix {
     pub eval: u32,
     /// A script without a shebang that sets a key.
     pub eval_set: u32,
+    /// A subscription to a shard channel.
+    pub ssubscribe: u32,
+    /// A message on a shard channel.
+    pub spublish: u32,
 }
 
 impl Default for Workload {
@@ -144,6 +148,8 @@ pub(crate) enum WorkloadCommandKind {
     Eval,
     #[strum(serialize = "eval_set")]
     EvalSet,
+    SSubscribe,
+    SPublish,
 }
 
 impl CommandMix {
@@ -174,6 +180,8 @@ impl WorkloadCommandKind {
             WorkloadCommandKind::Ping => mix.ping,
             WorkloadCommandKind::Eval => mix.eval,
             WorkloadCommandKind::EvalSet => mix.eval_set,
+            WorkloadCommandKind::SSubscribe => mix.ssubscribe,
+            WorkloadCommandKind::SPublish => mix.spublish,
         }
     }
 }

@@ -44,7 +44,7 @@ fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
     let mut workload = json!({});
     let mut mix = Map::new();
     for _ in 0..draw.between(1, 4) {
-        let command = command(servers.kind, draw);
+        let command = command(draw);
         mix.insert(command.to_owned(), json!(draw.between(1, 4)));
     }
     // Commands that need a connection of their own are not pipelined.
@@ -84,9 +84,7 @@ fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
     workload
 }
 
-fn command(kind: Topology, draw: &mut Draw) -> &'static str {
-    // In a cluster, pub/sub messages travel over the bus, which the model does not simulate for
-    // them.
+fn command(draw: &mut Draw) -> &'static str {
     let known = [
         "get",
         "set",
@@ -102,9 +100,5 @@ fn command(kind: Topology, draw: &mut Draw) -> &'static str {
         "publish",
         "subscribe",
     ];
-    let usable = match kind {
-        Topology::Cluster => known.len() - 2,
-        Topology::Standalone | Topology::Sentinel => known.len(),
-    };
-    draw.one_of(&known[..usable])
+    draw.one_of(&known)
 }

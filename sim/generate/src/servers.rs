@@ -283,7 +283,7 @@ fn sentinel(draw: &mut Draw) -> Value {
     json!({
         "count": draw.between(1, 5),
         "new": draw.once_in(3),
-        "version": draw.one_of(&["8.0", "9.0.0", "9.0", "9.1.0"]),
+        "version": draw.one_of(&["8.0", "9.0.0", "9.0", "9.1.0", "9.1"]),
         "down_after": draw.span(100, 3_000),
         "failover_timeout": draw.span(1_000, 20_000),
         "parallel_syncs": draw.between(1, 2),

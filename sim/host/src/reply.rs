@@ -261,7 +261,8 @@ fn array(
         )
     };
     match (command, word.as_deref()) {
-        (CommandKind::Subscribe, Some("subscribe" | "psubscribe")) => Some(Reply::Subscribed),
+        (CommandKind::Subscribe, Some("subscribe" | "psubscribe"))
+        | (CommandKind::SSubscribe, Some("ssubscribe")) => Some(Reply::Subscribed),
         (_, Some("message")) if items.len() == 3 => Some(Reply::Published(MessageId(0))),
         (CommandKind::Role, Some("master")) => {
             Some(with_role(Role::Primary, LinkState::None, None))

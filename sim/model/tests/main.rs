@@ -5,6 +5,7 @@ mod defects;
 mod determinism;
 mod growth;
 mod healthy;
+mod phases;
 mod scenarios;
 mod sentinels;
 mod truth;

@@ -549,3 +549,16 @@ fn the_format_reference_quotes_a_real_error() {
     let error = parse(misspelt, "test.json").expect_err("wrong");
     assert!(page.contains(&error.message), "{}", error.message);
 }
+
+/// The findings are those of Redis 7.4.7, 8.6.2 and 8.8.0 in virtual time.
+#[test]
+fn of_the_redis_releases_only_7_4_loses_writes_in_a_failback() {
+    for (version, loses) in [
+        ("redis-7.4", true),
+        ("redis-8.6", false),
+        ("redis-8.8", false),
+    ] {
+        let (run, _) = traced("cluster-failback-stale-offset", version, 1);
+        assert_eq!(has(&run, CheckId::LostWrite), loses, "{version}");
+    }
+}

@@ -114,3 +114,34 @@ fn every_library_finds_the_new_primary() {
         );
     }
 }
+
+/// Real Sentinels of 9.1.0 do so, and those of 9.0.3 do not.
+#[test]
+fn only_9_1_counts_the_reports_of_an_earlier_outage() {
+    let file = include_str!("../../../scenarios/sentinel-stale-reports.json");
+    for (behaviour, release, replaced) in [
+        ("9.1", None, true),
+        ("9.0", None, false),
+        ("9.1+expire-down-reports", None, false),
+        ("8.1", Some("9.1.0"), true),
+        ("9.1", Some("9.0.3"), false),
+        ("9.1+expire-down-reports", Some("9.1"), false),
+    ] {
+        let mut file: serde_json::Value = serde_json::from_str(file).expect("JSON");
+        if let Some(release) = release {
+            file["sentinel"]["version"] = release.into();
+        }
+        let plan = scenario::parse(&file.to_string(), "stale.json").expect("a scenario");
+        let behaviour = Behaviour::named(behaviour).expect("a known behaviour");
+        let mut trace = Vec::new();
+        let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(1, &mut trace);
+        let promoted = !said(&trace, SentinelEvent::Promoted).is_empty();
+        let flagged = report.findings_total.contains_key("false-quorum");
+        assert_eq!(
+            [promoted, flagged],
+            [replaced; 2],
+            "{}, {release:?}",
+            behaviour.name
+        );
+    }
+}

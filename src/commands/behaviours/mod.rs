@@ -94,6 +94,8 @@ struct BehaviourEntry {
     /// The time at which a primary with an empty replication stream sends its first `PING`: from
     /// the cron, or on a replica's first ACK.
     empty_stream: &'static str,
+    /// True if Sentinel keeps its peers' reports that the primary is down after an outage.
+    stale_down_reports: bool,
     /// The rules that changed in Redis 7.0, by name.
     redis: BTreeMap<&'static str, &'static str>,
     /// The rules of cluster mode in which versions differ, by name.
@@ -130,6 +132,7 @@ impl From<&'static Behaviour> for BehaviourEntry {
             dual_channel_reply: rules::dual_channel_reply(behaviour),
             snapshot_load: rules::snapshot_load(behaviour),
             empty_stream: rules::empty_stream(behaviour),
+            stale_down_reports: behaviour.stale_down_reports,
             redis: values(REDIS),
             cluster: values(CLUSTER),
         }

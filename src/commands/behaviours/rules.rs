@@ -102,6 +102,9 @@ pub(super) const STANDALONE: &[VersionRule] = &[
     ),
     rule("snapshot_load", "RDB loaded", snapshot_load),
     rule("empty_stream", "PING on empty stream", empty_stream),
+    rule("stale_down_reports", "stale Sentinel reports", |b| {
+        yes_or_no(b.stale_down_reports)
+    }),
 ];
 
 /// The rules that only remedies change.
@@ -302,6 +305,21 @@ pub(super) const CLUSTER: &[VersionRule] = &[
     }),
     rule("failover waits", "failover awaits migration", |b| {
         either(b.cluster.failover_after_slots, "for slots", "for nothing")
+    }),
+    rule("ranked by ID", "equal offsets ranked by ID", |b| {
+        yes_or_no(b.cluster.ranks_by_id)
+    }),
+    rule("new primary resets", "new primary resets election", |b| {
+        yes_or_no(b.cluster.new_primary_resets_election)
+    }),
+    rule("if-empty", "no-failover if-empty", |b| {
+        yes_or_no(b.cluster.no_failover_if_empty)
+    }),
+    rule("PUBLISH header", "PUBLISH header on the bus", |b| {
+        either(b.cluster.light_publish_header, "light", "full")
+    }),
+    rule("leaving unsubscribes", "new shard unsubscribes", |b| {
+        yes_or_no(b.cluster.unsubscribes_on_leaving_shard)
     }),
 ];
 

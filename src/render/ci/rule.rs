@@ -96,6 +96,9 @@ impl CiRule {
                 CheckId::StaleRead => "A read returned an already overwritten value.",
                 CheckId::Linearizability => "The history of a key is not linearizable.",
                 CheckId::OrphanedReplica => "A replica was not replicating at the end of the run.",
+                CheckId::FalseQuorum => {
+                    "A Sentinel replaced a primary that no quorum considered down."
+                }
                 CheckId::ServerCrash => "A real server crashed or failed an assertion.",
                 CheckId::BudgetExceeded => "A run was stopped before its end.",
             },

@@ -8,7 +8,9 @@ use crate::interface::{ClientId, Context};
 use crate::spec::ClientSpec;
 use crate::workload::{Workload, WorkloadCommandKind};
 use rebound_engine::Duration;
-use rebound_server::valkey::{Command, CommandKind, HashSlot, Script, WriteId};
+use rebound_server::valkey::{
+    Command, CommandKind, HashSlot, Script, WriteId, shard_channel, shard_channel_key,
+};
 
 /// Returns the first of `count` consecutive keys near `base + key` that share a hash tag. Outside a
 /// cluster, returns `free`.
@@ -58,6 +60,18 @@ impl GeneratedCommand {
             slot: None,
             writes: WriteRange::NONE,
             think: Duration::ZERO,
+        }
+    }
+
+    /// Returns a subscription to `channel`. In a cluster it goes to the owner of the channel's slot,
+    /// so that a client has each channel at one node.
+    pub(super) fn subscribe(spec: &ClientSpec, channel: u32, think: Duration) -> GeneratedCommand {
+        let command = Command::Subscribe(channel);
+        let name = shard_channel_key(channel).unwrap_or(channel);
+        GeneratedCommand {
+            slot: (spec.keys_per_tag).map(|per_tag| HashSlot::of_key(name, per_tag)),
+            think,
+            ..GeneratedCommand::keyless(command.kind(), command)
         }
     }
 }
@@ -127,7 +141,11 @@ pub(super) fn generate(
             let list = lists.wrapping_add(key);
             (Command::LPush(list, one()).into(), Some(list))
         }
-        WorkloadCommandKind::Subscribe => (Command::Subscribe(key).into(), None),
+        WorkloadCommandKind::Subscribe => return GeneratedCommand::subscribe(spec, key, think),
+        WorkloadCommandKind::SSubscribe => {
+            return GeneratedCommand::subscribe(spec, shard_channel(key), think);
+        }
+        WorkloadCommandKind::SPublish => (Command::Publish(shard_channel(key)).into(), Some(key)),
         WorkloadCommandKind::Publish => (Command::Publish(key).into(), None),
         WorkloadCommandKind::Ping => (Command::Ping.into(), None),
         WorkloadCommandKind::Eval => (Command::Script(Script::Get, string).into(), Some(string)),

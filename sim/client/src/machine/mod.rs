@@ -378,6 +378,8 @@ impl Client {
         } else if let Reply::Published(message) = reply {
             ctx.effects
                 .push(Effect::Note(ClientEvent::Heard { message }));
+        } else if let Reply::Unsubscribed(channel) = reply {
+            self.on_unsubscribed(spec, ctx, slot, channel);
         } else if tag == InternalRequest::Handshake.tag() {
             self.on_handshake_reply(spec, ctx, slot);
         } else if tag == InternalRequest::Role.tag() {

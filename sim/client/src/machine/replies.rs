@@ -57,6 +57,7 @@ pub(super) fn classify_reply(reply: Reply) -> CommandResult {
         | Reply::Elements(_)
         | Reply::Subscribed
         | Reply::Published(_)
+        | Reply::Unsubscribed(_)
         | Reply::Info { .. }
         | Reply::Continue { .. }
         | Reply::FullResync { .. }
@@ -85,6 +86,7 @@ pub(super) fn read_result(reply: Reply) -> ReadResult {
         | Reply::Array(_)
         | Reply::Subscribed
         | Reply::Published(_)
+        | Reply::Unsubscribed(_)
         | Reply::Error(_)
         | Reply::Redirect(_)
         | Reply::Info { .. }

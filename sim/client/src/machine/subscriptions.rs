@@ -1,4 +1,4 @@
-//! Pub/sub subscriptions, and their renewal after a lost connection.
+//! Pub/sub subscriptions, and their renewal after a lost connection or a moved slot.
 
 use super::Client;
 use super::commands::NO_WORKER;
@@ -7,7 +7,7 @@ use crate::event::ClientEvent;
 use crate::interface::{Context, Effect};
 use crate::spec::ClientSpec;
 use crate::tables::pool::ConnectionPurpose;
-use rebound_server::valkey::{Command, CommandKind};
+use rebound_engine::Duration;
 
 /// A confirmed subscription.
 #[derive(Copy, Clone, Debug, Hash)]
@@ -34,24 +34,42 @@ impl Client {
             if self.conns.at(slot).generation == subscription.generation {
                 return true;
             }
-            let again = spec.policy.resubscribe && !self.draining;
-            let lost = ClientEvent::SubscriptionLost { channel, again };
-            ctx.effects.push(Effect::Note(lost));
-            if again {
-                self.resubscribe(spec, ctx, channel);
-            }
+            self.lose_subscription(spec, ctx, channel);
             false
         });
         // Only a reply adds a subscription, so the list is still empty here.
         self.subscriptions = subscriptions;
     }
 
+    /// Handles `sunsubscribe`, by which a node ends a subscription and keeps the connection.
+    pub(super) fn on_unsubscribed(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+        channel: u32,
+    ) {
+        let before = self.subscriptions.len();
+        (self.subscriptions).retain(|it| (it.channel, it.slot) != (channel, slot));
+        if self.subscriptions.len() < before {
+            self.lose_subscription(spec, ctx, channel);
+        }
+    }
+
+    fn lose_subscription(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, channel: u32) {
+        let again = spec.policy.resubscribe && !self.draining;
+        let lost = ClientEvent::SubscriptionLost { channel, again };
+        ctx.effects.push(Effect::Note(lost));
+        if again {
+            self.resubscribe(spec, ctx, channel);
+        }
+    }
+
     fn resubscribe(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, channel: u32) {
         let batch = self
             .batches
             .take(ConnectionPurpose::Subscriber, self.primary, ctx.now);
-        let subscribe =
-            GeneratedCommand::keyless(CommandKind::Subscribe, Command::Subscribe(channel));
+        let subscribe = GeneratedCommand::subscribe(spec, channel, Duration::ZERO);
         self.add(spec, ctx, batch, subscribe, NO_WORKER, ctx.now);
         self.renewed += 1;
         self.batches.at(batch).each = true;

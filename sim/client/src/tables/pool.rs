@@ -33,7 +33,7 @@ impl ConnectionPurpose {
     pub(crate) fn of(kind: CommandKind) -> ConnectionPurpose {
         if kind == CommandKind::BlPop {
             ConnectionPurpose::Blocking
-        } else if kind == CommandKind::Subscribe {
+        } else if kind.subscribes() {
             ConnectionPurpose::Subscriber
         } else {
             ConnectionPurpose::Shared

@@ -5,7 +5,7 @@ use super::*;
 use proptest::prelude::*;
 
 fn workload(pick: u8, policy: &Policy) -> Workload {
-    // Messages of publishers travel over the bus, which cluster clients do not see.
+    // The scripted servers have no cluster bus to carry messages.
     let channels = u32::from(policy.cluster.is_none());
     let all = CommandMix {
         get: 3,
@@ -21,6 +21,8 @@ fn workload(pick: u8, policy: &Policy) -> Workload {
         ping: 1,
         eval: 1,
         eval_set: 1,
+        ssubscribe: 0,
+        spublish: 0,
     };
     let mut workload = busy(4, all, 200);
     workload.blpop_timeout = Duration::millis(200);

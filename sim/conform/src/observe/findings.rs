@@ -42,6 +42,7 @@ pub const fn check_live_support(check: CheckId) -> Result<(), &'static str> {
         CheckId::UndoneMigration => Err("needs each node's view of slot ownership at every moment"),
         CheckId::LostMessage => Err("needs each message's path through the servers"),
         CheckId::OrphanedReplica => Err("needs a run that outlasts a full resync"),
+        CheckId::FalseQuorum => Err("needs the instants at which each Sentinel marks a node down"),
         CheckId::ServerCrash => Err("the model has no crashes to compare with"),
         CheckId::BudgetExceeded => Err("it concerns only the model's budget"),
     }

@@ -261,7 +261,8 @@ pub(crate) fn incomparable_type(command: CommandKind, reply: Reply) -> Option<&'
             | CommandKind::Incr
             | CommandKind::LPush
             | CommandKind::RPush
-            | CommandKind::Publish,
+            | CommandKind::Publish
+            | CommandKind::SPublish,
             Reply::Int(_),
         ) => Some("a number"),
         (CommandKind::Keys, Reply::Array(_)) => Some("an array"),

@@ -17,6 +17,7 @@ mod manual;
 mod membership;
 mod migration;
 mod news;
+mod pubsub;
 mod votes;
 
 const D: NodeId = NodeId(3);

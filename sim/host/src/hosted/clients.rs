@@ -14,7 +14,7 @@ use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
     Command, CommandKind, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, RedirectKind,
     ReplOp, ReplicationStatus, Reply, Request, RequestTag, Role, Script, ServerEvent, StoredValue,
-    WriteResult,
+    WriteResult, shard_channel,
 };
 
 use super::addresses;
@@ -179,14 +179,19 @@ pub(super) fn translate(
     })
 }
 
-/// Returns the message that a subscriber has been sent, if the frame is one.
+/// Returns the push that a subscriber has been sent, if the frame is one.
 fn pushed(plan: &Plan, frame: &Resp, context: &mut Context<'_>) -> Option<Option<Reply>> {
     let Resp::Array(items) = frame else {
         return None;
     };
     match &items[..] {
-        [Resp::Bulk(kind), _, Resp::Bulk(payload)] if kind == b"message" => {
+        [Resp::Bulk(kind), _, Resp::Bulk(payload)] if kind == b"message" || kind == b"smessage" => {
             Some(Some(Reply::Published(MessageId(write_of(payload).0))))
+        }
+        // A shard channel has the name of a key, `{tag}:number`.
+        [Resp::Bulk(kind), name, _] if kind == b"sunsubscribe" => {
+            let key = name.text()?.rsplit(':').next()?.parse().ok()?;
+            Some(Some(Reply::Unsubscribed(shard_channel(key))))
         }
         // Sentinel has events that no client preset reacts to. They are left out.
         [Resp::Bulk(kind), _, _, _] if kind == b"pmessage" => Some(translate(

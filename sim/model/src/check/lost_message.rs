@@ -14,7 +14,9 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_engine::{Duration, Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, ServerEvent};
+use rebound_server::valkey::{
+    Addr, Command, CommandKind, MessageId, NodeId, ServerEvent, shard_channel_key,
+};
 
 /// A `PUBLISH` that a node accepted.
 #[derive(Copy, Clone, Debug)]
@@ -70,8 +72,8 @@ impl Check for LostMessage {
     }
 
     fn applies_to(plan: &Plan) -> bool {
-        let mut groups = plan.groups.iter();
-        plan.visit.is_some() || groups.any(|group| group.workload.mix.subscribe > 0)
+        let mut mixes = plan.groups.iter().map(|group| group.workload.mix);
+        plan.visit.is_some() || mixes.any(|mix| mix.subscribe > 0 || mix.ssubscribe > 0)
     }
 
     fn memory(&self) -> u64 {
@@ -103,7 +105,7 @@ impl Check for LostMessage {
             client,
             ClientEvent::Ended {
                 command,
-                kind: CommandKind::Subscribe,
+                kind: CommandKind::Subscribe | CommandKind::SSubscribe,
                 outcome,
                 key: channel,
                 from,
@@ -145,7 +147,7 @@ impl Check for LostMessage {
                     let command = (
                         subscriber.client,
                         subscriber.command,
-                        CommandKind::Subscribe,
+                        Command::Subscribe(subscriber.channel).kind(),
                     );
                     RawFinding::of_command(cause, first.at, command, why)
                 });
@@ -199,10 +201,12 @@ impl LostMessage {
         first: &PublishedMessage,
     ) -> String {
         let host = |at: Addr| &self.plan.addresses.entry(at).host;
+        // A node ends a subscription to a shard channel without closing the connection.
+        let lost = shard_channel_key(subscriber.channel).map_or("connection", |_| "subscription");
         let then = match subscriber.server_at(first.at) {
             Some((_, Some(at))) => format!("it was subscribed at {} then", host(*at)),
             Some((since, None)) => format!(
-                "its library had lost the connection at {since} and was not subscribed again then"
+                "its library had lost the {lost} at {since} and was not subscribed again then"
             ),
             None => "it was not subscribed anywhere then".to_owned(),
         };

@@ -12,6 +12,7 @@ mod elections;
 mod error_surfaced;
 mod event_kind;
 mod failover_log;
+mod false_quorum;
 mod history;
 mod linearizability;
 mod lost_message;
@@ -56,6 +57,7 @@ use self::early_unblock::EarlyUnblock;
 use self::error_surfaced::ErrorSurfaced;
 use self::event_kind::EventKinds;
 use self::failover_log::FailoverLog;
+use self::false_quorum::FalseQuorum;
 use self::linearizability::Linearizability;
 use self::lost_message::LostMessage;
 use self::lost_write::LostWrite;
@@ -484,6 +486,7 @@ checks! {
     stale_read: StaleRead;
     linearizability: Linearizability;
     orphaned_replica: OrphanedReplica;
+    false_quorum: FalseQuorum;
 }
 
 impl Checks {

@@ -228,15 +228,24 @@ impl ActiveRun<'_> {
         self.arm(id, sched);
     }
 
-    /// Randomizes a process that is already running at time zero: its cron phase, its clock offset
-    /// and its cron drift. On idle machines, ten cron ticks were measured to take 1.004 to 1.006 s.
+    /// Randomizes a process that is already running at time zero: the phases of its cron and of its
+    /// PINGs to replicas, its clock offset and its cron drift. On idle machines, ten cron ticks were
+    /// measured to take 1.004 to 1.006 s.
     fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> StartMode {
         let NodeProcess { phase, clock, .. } = *self.node(id);
+        let ping_period = u64::from(self.node(id).config.repl_ping_replica_period);
+        let cron = (sched.chooser).between(
+            phase,
+            "cron",
+            Duration::ZERO,
+            Duration::secs(1) - Duration(1),
+        );
+        let cron_runs = sched.chooser.below(phase, "replica-ping", ping_period);
         let mut below = |stream, topic, bound: Duration| {
             (sched.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
         };
         StartMode::Earlier {
-            phase: below(phase, "cron", Duration::secs(1)),
+            phase: cron + Duration::secs(cron_runs),
             clock: HostClock {
                 ahead: below(clock, "clock-ahead", Duration::secs(1)),
                 late: Duration::micros(400) + below(clock, "cron-late", Duration::micros(200)),

@@ -21,7 +21,8 @@ impl OutageScope {
         if matches!(
             kind,
             CommandKind::Ping | CommandKind::Publish | CommandKind::Subscribe
-        ) {
+        ) || kind.is_sharded_pubsub()
+        {
             return OutageScope::Keyless;
         }
         let Some(cluster) = &plan.cluster else {

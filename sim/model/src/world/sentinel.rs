@@ -14,7 +14,7 @@ use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, Sentine
 use rebound_server::sentinel::{
     ConnSlot, Context, Effect, IncomingConnSlot, Input, InstanceId, Note, Sentinel, SentinelId,
 };
-use rebound_server::valkey::{Message, Reply, Request};
+use rebound_server::valkey::{Behaviour, Message, Remedy, Reply, Request};
 
 /// A simulated Sentinel, with the state of its process and its connections.
 pub(super) struct SimulatedSentinel {
@@ -71,6 +71,15 @@ impl SimulatedSentinel {
             tick: stream("tick"),
             desync: stream("desync"),
             disk: stream("disk"),
+        }
+    }
+
+    /// Applies the Sentinel rule of the run's behaviour. A remedy applies to every release. Without
+    /// one, a release that the scenario names takes precedence.
+    pub(super) fn follow(&mut self, behaviour: &Behaviour, names_release: bool) {
+        if !names_release || behaviour.remedies.has(Remedy::ExpireDownReports) {
+            self.sentinel
+                .set_keeps_stale_down_reports(behaviour.stale_down_reports);
         }
     }
 

@@ -75,7 +75,11 @@ fn client_port(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> Si
 }
 
 /// Creates the Sentinels. Unless they are new, they know each other and the primary's replicas.
-fn sentinels(plan: &Plan, chooser: &mut RandomChooser) -> Vec<SimulatedSentinel> {
+fn sentinels(
+    plan: &Plan,
+    behaviour: &Behaviour,
+    chooser: &mut RandomChooser,
+) -> Vec<SimulatedSentinel> {
     let Some(watching) = &plan.sentinel else {
         return Vec::new();
     };
@@ -89,7 +93,10 @@ fn sentinels(plan: &Plan, chooser: &mut RandomChooser) -> Vec<SimulatedSentinel>
         let others = plan.sentinels().filter(|other| *other != id);
         let nodes = replicas.iter().copied().map(InstanceId::Node);
         let known = nodes.chain(others.map(InstanceId::Sentinel));
-        SimulatedSentinel::new(id, watching, known.filter(|_| !watching.new), chooser)
+        let known = known.filter(|_| !watching.new);
+        let mut sentinel = SimulatedSentinel::new(id, watching, known, chooser);
+        sentinel.follow(behaviour, !plan.written["sentinel"]["version"].is_null());
+        sentinel
     };
     plan.sentinels().map(port).collect()
 }
@@ -204,7 +211,7 @@ impl WorldState {
             names: plan.names.iter().map(|to| DnsTargets::to(to)).collect(),
             clients,
             specs,
-            sentinels: sentinels(&plan, chooser),
+            sentinels: sentinels(&plan, behaviour, chooser),
             hellos: HelloLog::default(),
             leader: None,
             payloads: MessagePayloads::default(),

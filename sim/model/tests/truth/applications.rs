@@ -119,7 +119,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostMessage],
-        r"{a} accepted the first of them; its library had lost the connection at {t} and was not subscribed again then\.",
+        r"{a} accepted the first of them; its library had lost the (?:connection|subscription) at {t} and was not subscribed again then\.",
         |c| {
             let (subscribed, _) = c.subscribed_before()?;
             let lost = c.connection_lost_before()?;
@@ -166,7 +166,6 @@ impl Claim<'_> {
     /// Returns the messages that the subscriber was owed, and whether it received each.
     fn messages(&self) -> Option<Vec<(MessageId, bool)>> {
         let listener = self.listener()?;
-        let of_channel = self.number("c")?;
         let within = self.seen.plan.checks.lost_message.within;
         let until = self.time("u").unwrap_or(self.seen.end);
         let mut all = Vec::new();
@@ -177,7 +176,7 @@ impl Claim<'_> {
                     channel, message, ..
                 },
             ) = *event
-                && u64::from(channel) == of_channel
+                && self.seen.names().channel(channel) == self.text("c")
                 && self.time("s")? < *at
                 && *at + within <= until
             {
@@ -209,7 +208,7 @@ impl Claim<'_> {
             let Event::Client(
                 client,
                 ClientEvent::Ended {
-                    kind: CommandKind::Subscribe,
+                    kind: CommandKind::Subscribe | CommandKind::SSubscribe,
                     outcome: CommandOutcome::Served,
                     from,
                     ..

@@ -2,6 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_sim::results::CheckId;
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ClusterEvent, NodeId, ServerEvent};
 
@@ -56,6 +57,39 @@ impl Claim<'_> {
         }))
     }
 
+    /// Returns the last time up to the finding at which `quorum` Sentinels considered `node` down.
+    fn last_quorum(&self, node: NodeId, quorum: u64) -> Option<Time> {
+        let (mut down, mut last) = (std::collections::BTreeSet::new(), None);
+        for (at, event) in self
+            .seen
+            .events()
+            .filter(|(at, _)| at.0 <= self.finding.at_ns)
+        {
+            let Event::Sentinel {
+                by, what, about, ..
+            } = *event
+            else {
+                continue;
+            };
+            if down.len() as u64 >= quorum {
+                last = Some(*at);
+            }
+            let forgets = matches!(
+                what,
+                SentinelEvent::SwitchPrimary
+                    | SentinelEvent::Reset
+                    | SentinelEvent::Dies
+                    | SentinelEvent::HostDown
+            );
+            if (what, about) == (SentinelEvent::Down, InstanceId::Node(node)) {
+                down.insert(by);
+            } else if forgets || (what, about) == (SentinelEvent::Up, InstanceId::Node(node)) {
+                down.remove(&by);
+            }
+        }
+        last
+    }
+
     /// The node that a finding begins with.
     fn first(&self) -> Option<NodeId> {
         self.seen.node(self.finding.why.split(' ').next()?)
@@ -63,6 +97,26 @@ impl Claim<'_> {
 }
 
 pub const SENTENCES: &[Sentence] = &[
+    (
+        &[CheckId::FalseQuorum],
+        r"{s} marked {a} objectively down at {t} and replaced it while it was running, although a quorum of {q} Sentinels had (?:last considered it down together at {u}|never considered it down together)\.",
+        |c| {
+            let (node, quorum, now) = (c.node("a")?, c.number("q")?, Time(c.finding.at_ns));
+            let logs = |event: &Event, wanted| matches!(event, Event::Sentinel { by, what, .. } if *what == wanted && c.seen.names().sentinel(*by) == c.text("s"));
+            let declared = c.seen.at(c.text("t"), |event| {
+                logs(event, SentinelEvent::ObjectivelyDown)
+            });
+            let promoted = (c.seen.events())
+                .any(|(at, event)| *at == now && logs(event, SentinelEvent::Promoted));
+            let history = match c.last_quorum(node, quorum) {
+                Some(at) => c.words.name("u").is_some() && c.is_printed("u", at),
+                None => c.words.name("u").is_none(),
+            };
+            let configured = c.seen.plan.sentinel.as_ref()?.config.quorum;
+            let running = c.seen.standing(node, now, true).is_up;
+            Some(declared && promoted && history && running && quorum == u64::from(configured))
+        },
+    ),
     (
         &[CheckId::UndoneMigration],
         r"{b} had taken slots {s} from {a} at {t}, and lost them to {x}, although no migration had moved them there\.",

@@ -97,7 +97,8 @@ pub enum Cause {
     /// The client knows no node that serves the command.
     NoServerKnown,
 
-    /// The subscription's connection was lost, and the library did not report it.
+    /// The subscription's connection was lost or the node ended it, and the library did not report
+    /// that.
     ConnectionLost,
     /// The subscription was at a node that the message did not reach.
     OtherNode,
@@ -149,6 +150,11 @@ pub enum Cause {
     NeverSynced,
     /// A real server or one of its children ended abnormally.
     ServerCrashed,
+
+    /// A quorum had considered the primary down, but only in an earlier outage.
+    StaleReports,
+    /// No quorum had ever considered the primary down.
+    NeverAgreed,
 }
 
 impl Cause {
@@ -203,6 +209,7 @@ impl Cause {
             Cause::Stopped | Cause::Undecided => CheckId::BudgetExceeded,
             Cause::DeadPrimary | Cause::NeverSynced => CheckId::OrphanedReplica,
             Cause::ServerCrashed => CheckId::ServerCrash,
+            Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
         }
     }
 

@@ -47,6 +47,8 @@ pub struct CheckConfig {
     pub linearizability: LinearizabilityConfig,
     /// `orphaned-replica`
     pub orphaned_replica: OrphanedReplicaConfig,
+    /// `false-quorum`
+    pub false_quorum: CheckToggle,
 }
 
 impl CheckConfig {
@@ -71,6 +73,7 @@ impl CheckConfig {
             CheckId::StaleRead => self.stale_read.enabled,
             CheckId::Linearizability => self.linearizability.enabled,
             CheckId::OrphanedReplica => self.orphaned_replica.enabled,
+            CheckId::FalseQuorum => self.false_quorum.enabled,
             CheckId::BudgetExceeded | CheckId::ServerCrash => true,
         }
     }

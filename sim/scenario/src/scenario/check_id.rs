@@ -66,6 +66,8 @@ pub enum CheckId {
     OrphanedReplica,
     /// A real server crashed or failed an assertion.
     ServerCrash,
+    /// A Sentinel replaced a running primary that no quorum considered down at one time.
+    FalseQuorum,
 }
 
 impl CheckId {
@@ -95,6 +97,6 @@ impl CheckId {
     /// Returns `true` if a finding of this check usually causes the run's other findings, so that
     /// reports show it first.
     pub const fn is_root_cause(self) -> bool {
-        matches!(self, CheckId::ServerCrash)
+        matches!(self, CheckId::ServerCrash | CheckId::FalseQuorum)
     }
 }

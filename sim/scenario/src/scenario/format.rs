@@ -281,7 +281,7 @@ pub struct SentinelSection {
     /// and each other after two seconds. Default false.
     #[serde(default)]
     pub new: bool,
-    /// Their release. Default `9.0`.
+    /// Their release. Default: `9.1` if the behaviour is 9.1 or later, and otherwise `9.0`.
     pub version: Option<SentinelRelease>,
     /// `down-after-milliseconds`: the silence after which a node is considered down. Default 30s.
     pub down_after: Option<Duration>,

@@ -5,7 +5,7 @@ use crate::scenario::{Plan, SENTINEL};
 use rebound_client::ClientId;
 use rebound_net::HostId;
 use rebound_server::sentinel::{InstanceId, SentinelId};
-use rebound_server::valkey::{Addr, AddressBook, NodeId};
+use rebound_server::valkey::{Addr, AddressBook, NodeId, shard_channel_key};
 
 impl Plan {
     /// Returns the display names of the plan's nodes, clients, hosts and addresses.
@@ -117,8 +117,12 @@ impl<'a> DisplayNames<'a> {
         named.map_or_else(|| key.to_string(), str::to_owned)
     }
 
-    /// Returns the external clients' name for a channel, or else its number.
+    /// Returns the external clients' name for a channel, or else its number: `5`, or `shard:5` for
+    /// a shard channel.
     pub fn channel(&self, channel: u32) -> String {
+        if let Some(key) = shard_channel_key(channel) {
+            return format!("shard:{key}");
+        }
         let named = self.visit().and_then(|visit| visit.channel(channel));
         named.map_or_else(|| channel.to_string(), str::to_owned)
     }

@@ -289,17 +289,5 @@ fn sentinel_version(value: &mut Value) {
     let Some(name) = name.filter(|name| Behaviour::named(name).is_some()) else {
         return;
     };
-    // No Redis has coordinated failovers.
-    let release = if name.starts_with("redis-") {
-        SentinelRelease::V8_0
-    } else {
-        SentinelRelease::of_server(&name)
-    };
-    *value = match release {
-        SentinelRelease::V8_0 => "8.0",
-        SentinelRelease::V9_0_0 => "9.0.0",
-        SentinelRelease::V9_0 => "9.0",
-        SentinelRelease::V9_1_0 => "9.1.0",
-    }
-    .into();
+    *value = SentinelRelease::of_server(&name).name().into();
 }

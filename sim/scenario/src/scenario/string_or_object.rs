@@ -383,7 +383,7 @@ impl JsonSchema for BehaviourName {
         // resolved.
         let pattern = |names: &[&str]| names.join("|").replace('.', "\\.").replace('+', "\\+");
         let remedies = Remedy::ALL.map(Remedy::name);
-        let release = r"[0-9]+\.[0-9]+(\.[0-9]+)?";
+        let release = r"(redis-)?[0-9]+\.[0-9]+(\.[0-9]+)?";
         let versions = format!("{}|{release}", pattern(&names));
         let defects = InjectedDefect::ALL.map(InjectedDefect::name).join("|");
         let combination = format!(

@@ -13,7 +13,7 @@ impl Plan {
         let own = self.nodes.iter().map(|node| node.behaviour);
         let bases = own.map(|own| own.map_or(behaviour.base, |own| own.base));
         let unvalidated = |base: &BaseVersion| match base {
-            BaseVersion::V9_2 => true,
+            BaseVersion::V9_2 | BaseVersion::Redis8_0 => true,
             BaseVersion::V7_2_7 | BaseVersion::V8_1_1 => self.cluster.is_some(),
             BaseVersion::V6_2_7
             | BaseVersion::V6_2
@@ -22,7 +22,10 @@ impl Plan {
             | BaseVersion::V8_0_9
             | BaseVersion::V8_1
             | BaseVersion::V9_0
-            | BaseVersion::V9_1 => false,
+            | BaseVersion::V9_1
+            | BaseVersion::Redis7_4
+            | BaseVersion::Redis8_6
+            | BaseVersion::Redis8_8 => false,
         };
         bases.into_iter().find(unvalidated).map(|base| {
             let clusters = match self.cluster {

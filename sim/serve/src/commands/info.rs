@@ -20,6 +20,10 @@ impl CommandCall<'_> {
             BaseVersion::V9_0 => "9.0.5",
             BaseVersion::V9_1 => "9.1.2",
             BaseVersion::V9_2 => "9.2.0",
+            BaseVersion::Redis7_4 => "7.4.7",
+            BaseVersion::Redis8_0 => "8.0.0",
+            BaseVersion::Redis8_6 => "8.6.2",
+            BaseVersion::Redis8_8 => "8.8.0",
             base @ (BaseVersion::V6_2_7
             | BaseVersion::V7_2_7
             | BaseVersion::V8_0_1
@@ -38,7 +42,7 @@ impl CommandCall<'_> {
 
     pub(super) fn server_section(&self, run_id: &str, port: u16) -> InfoSection {
         let (base, version) = (self.server.behaviour.base, self.version());
-        let mut lines = if base < BaseVersion::V7_2_7 {
+        let mut lines = if base < BaseVersion::V7_2_7 || base.is_redis_after_fork() {
             vec![format!("redis_version:{version}")]
         } else {
             vec![

@@ -51,8 +51,14 @@ impl Sentinel {
     /// `sentinelAskPrimaryStateToOtherSentinels`: asks once a second while the primary is down, and
     /// at once (`forced`) when a failover starts. During a failover the query also requests a vote.
     /// Replies expire after five seconds.
+    ///
+    /// 9.1 returns early while the primary is up (9.1.2, sentinel.c:4583), so nothing expires then.
+    /// The next `sentinelCheckObjectivelyDown` runs first, and counts reports of any age.
     pub(super) fn ask_peers(&mut self, forced: bool, ctx: &mut Context<'_>) {
         let down = self.instances[self.primary_index()].down;
+        if !down && self.keeps_stale_down_reports {
+            return;
+        }
         let query = SentinelQuery::IsPrimaryDown {
             primary: self.primary,
             epoch: self.epoch,

@@ -41,6 +41,15 @@ pub(super) enum ReplicaReconfState {
     Done,
 }
 
+/// The times at which a Sentinel that was running before time zero next sends each periodic
+/// command. Each is used once, and the command's period counts from then on.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct TimerPhases {
+    pub(super) info: Option<Time>,
+    pub(super) ping: Option<Time>,
+    pub(super) hello: Option<Time>,
+}
+
 /// A monitored node or a peer Sentinel.
 #[derive(Debug)]
 pub(super) struct MonitoredInstance {
@@ -68,9 +77,7 @@ pub(super) struct MonitoredInstance {
     pub(super) published_at: Option<Time>,
     /// `info_refresh`
     pub(super) info_at: Option<Time>,
-    /// Deadlines for the first INFO and hello of a Sentinel that was running before time zero.
-    pub(super) info_by: Option<Time>,
-    pub(super) hello_by: Option<Time>,
+    pub(super) phases: TimerPhases,
     /// `runid`
     pub(super) run_id: Option<u32>,
     /// `SRI_PRIMARY_REBOOT`: the time when the primary's restart was detected. `PONG` clears it.
@@ -116,8 +123,7 @@ impl MonitoredInstance {
             heard_at: None,
             published_at: None,
             info_at: None,
-            info_by: None,
-            hello_by: None,
+            phases: TimerPhases::default(),
             run_id: None,
             rebooted_at: None,
             role: Role::Primary,

@@ -36,7 +36,7 @@ pub use crate::compat::sentinel::*;
 
 use self::election::VoteState;
 use self::failover::FailoverProgress;
-use self::instance::MonitoredInstance;
+use self::instance::{MonitoredInstance, TimerPhases};
 use crate::valkey::{ClientIndex, NodeId, Role};
 use rebound_engine::{DefaultChoice, Distribution, Duration, Time};
 
@@ -91,6 +91,8 @@ impl Default for SentinelConfig {
 pub struct Sentinel {
     id: SentinelId,
     config: SentinelConfig,
+    /// The peers' reports do not expire while this Sentinel considers the primary up.
+    keeps_stale_down_reports: bool,
     /// The primary in the initial configuration file.
     configured: NodeId,
     /// The file's `known-replica` and `known-sentinel` lines. A new Sentinel has none.
@@ -128,6 +130,7 @@ impl Sentinel {
     ) -> Sentinel {
         let mut sentinel = Sentinel {
             id,
+            keeps_stale_down_reports: config.release.keeps_stale_down_reports(),
             config,
             configured: primary,
             known: known.into_iter().collect(),
@@ -145,6 +148,12 @@ impl Sentinel {
         };
         sentinel.reset();
         sentinel
+    }
+
+    /// Overrides the release's rule for whether the peers' reports that the primary is down outlive
+    /// an outage.
+    pub fn set_keeps_stale_down_reports(&mut self, keeps: bool) {
+        self.keeps_stale_down_reports = keeps;
     }
 
     /// Restores the initial state for a new run.
@@ -172,6 +181,7 @@ impl Sentinel {
         let Sentinel {
             id: _,
             config: _,
+            keeps_stale_down_reports: _,
             configured: _,
             known: _,
             // Persisted in the configuration file.
@@ -227,18 +237,25 @@ impl Sentinel {
         }
     }
 
-    /// Gives the INFO and hello timers random phases, for a Sentinel that was running before time
-    /// zero.
+    /// Gives the periodic commands random phases, for a Sentinel that was running before time zero.
+    /// At phase zero they count from the first connection.
     fn randomize_phases(&mut self, ctx: &mut Context<'_>) {
-        let mut part =
-            |topic, period: Duration| Duration(ctx.chooser.below(ctx.tick_stream, topic, period.0));
-        let timers = &self.config.timers;
-        let info = part("info", timers.info_period);
-        let hello = part("hello", timers.publish_period);
+        let mut first = |topic, period: Duration| {
+            let phase = ctx.chooser.below(ctx.tick_stream, topic, period.0);
+            (phase > 0).then_some(ctx.now + Duration(phase))
+        };
+        let phases = TimerPhases {
+            info: first("info", self.config.timers.info_period),
+            hello: first("hello", self.config.timers.publish_period),
+            ping: first("ping", self.ping_period()),
+        };
         for instance in &mut self.instances {
-            instance.info_by = Some(ctx.now + info);
-            instance.hello_by = Some(ctx.now + hello);
+            instance.phases = phases;
         }
+    }
+
+    fn ping_period(&self) -> Duration {
+        self.config.down_after.min(self.config.timers.ping_period)
     }
 
     /// Returns a phase offset unique to this Sentinel, so that by default no two timers fire

@@ -157,18 +157,20 @@ impl Sentinel {
         } else {
             self.config.timers.info_period
         };
-        let ping_period = self.config.down_after.min(self.config.timers.ping_period);
+        let ping_period = self.ping_period();
+        let postponed = self.would_be_postponed(index);
+        let instance = &mut self.instances[index];
         let due = |at: Option<Time>, period| at.is_none_or(|at| elapsed_exceeds(now, at, period));
-        let early = |by: Option<Time>| by.is_some_and(|by| now >= by);
+        let reached = |phase: &mut Option<Time>| phase.take_if(|at| *at <= now).is_some();
         let info_due = !instance.is_sentinel()
-            && (due(instance.info_at, info_period) || early(instance.info_by));
-        let ping_due = elapsed_exceeds(now, instance.pong_at, ping_period)
-            && (instance.pinged_at).is_none_or(|at| now.since(at).times(2) > ping_period);
-        let hello_due = (due(instance.published_at, self.config.timers.publish_period)
-            || early(instance.hello_by))
-            && !self.would_be_postponed(index);
+            && (reached(&mut instance.phases.info) || due(instance.info_at, info_period));
+        let ping_due = reached(&mut instance.phases.ping)
+            || (elapsed_exceeds(now, instance.pong_at, ping_period)
+                && (instance.pinged_at).is_none_or(|at| now.since(at).times(2) > ping_period));
+        let hello_due = !postponed
+            && (reached(&mut instance.phases.hello)
+                || due(instance.published_at, self.config.timers.publish_period));
         if info_due {
-            self.instances[index].info_by = None;
             self.send(index, RequestKind::Info, Command::Info, ctx);
         }
         if ping_due {
@@ -176,7 +178,6 @@ impl Sentinel {
             self.send(index, RequestKind::Ping, Command::Ping, ctx);
         }
         if hello_due {
-            self.instances[index].hello_by = None;
             self.send_hello(index, ctx);
         }
     }

@@ -7,25 +7,35 @@ use serde::Deserialize;
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Release")]
 pub enum SentinelRelease {
-    /// Up to 8.1, without support for `FAILOVER`.
-    #[serde(rename = "8.0", alias = "8.1", alias = "7.2")]
+    /// Valkey up to 8.1 and every Redis, without support for `FAILOVER`.
+    #[serde(
+        rename = "8.0",
+        alias = "8.1",
+        alias = "7.2",
+        alias = "redis-7.4",
+        alias = "redis-8.0",
+        alias = "redis-8.2",
+        alias = "redis-8.4",
+        alias = "redis-8.6",
+        alias = "redis-8.8"
+    )]
     V8_0,
     /// 9.0.0, the first with coordinated failovers (PR 1292).
     #[serde(rename = "9.0.0")]
     V9_0_0,
-    /// 9.0.5 and later, except 9.1.0.
+    /// 9.0.5 and later 9.0.
     #[default]
-    #[serde(rename = "9.0", alias = "9.1")]
+    #[serde(rename = "9.0")]
     V9_0,
-    /// 9.0.1 to 9.0.4, and 9.1.0.
-    #[serde(
-        rename = "9.1.0",
-        alias = "9.0.1",
-        alias = "9.0.2",
-        alias = "9.0.3",
-        alias = "9.0.4"
-    )]
+    /// 9.1.0.
+    #[serde(rename = "9.1.0")]
     V9_1_0,
+    /// 9.0.1 to 9.0.4.
+    #[serde(rename = "9.0.1", alias = "9.0.2", alias = "9.0.3", alias = "9.0.4")]
+    V9_0_1,
+    /// 9.1.1 and later.
+    #[serde(rename = "9.1", alias = "9.1.1", alias = "9.1.2")]
+    V9_1,
 }
 
 /// The condition for sending `FAILOVER ABORT` before `REPLICAOF`.
@@ -40,44 +50,67 @@ pub(super) enum AbortPolicy {
 }
 
 impl SentinelRelease {
-    /// Returns the Sentinel release of a server binary with this version.
+    /// Returns the Sentinel release of a server binary with this version, such as `9.0.3` or
+    /// `redis-8.6`.
     pub fn of_server(version: &str) -> SentinelRelease {
+        if version.starts_with("redis-") {
+            return SentinelRelease::V8_0;
+        }
         let mut numbers = version.split('.').map(|part| part.parse::<u32>());
         let mut next = || numbers.next().and_then(Result::ok);
         match (next(), next(), next()) {
-            (Some(9), Some(0), Some(0)) => SentinelRelease::V9_0_0,
-            (Some(9), Some(0), Some(1..=4)) | (Some(9), Some(1), Some(0)) => {
-                SentinelRelease::V9_1_0
-            }
             (Some(..9), _, _) => SentinelRelease::V8_0,
+            (Some(9), Some(0), Some(0)) => SentinelRelease::V9_0_0,
+            (Some(9), Some(0), Some(1..=4)) => SentinelRelease::V9_0_1,
+            (Some(9), Some(1), Some(0)) => SentinelRelease::V9_1_0,
+            (Some(9), Some(1..), _) => SentinelRelease::V9_1,
             (_, _, _) => SentinelRelease::V9_0,
+        }
+    }
+
+    /// Returns the release's name in scenarios.
+    pub const fn name(self) -> &'static str {
+        match self {
+            SentinelRelease::V8_0 => "8.0",
+            SentinelRelease::V9_0_0 => "9.0.0",
+            SentinelRelease::V9_0_1 => "9.0.1",
+            SentinelRelease::V9_0 => "9.0",
+            SentinelRelease::V9_1_0 => "9.1.0",
+            SentinelRelease::V9_1 => "9.1",
         }
     }
 
     /// Returns whether the release supports coordinated failovers (PR 1292). Such a release also
     /// skips hellos that a pause would postpone, and frees replicas that are stuck in a failover.
     pub const fn coordinates(self) -> bool {
-        match self {
-            SentinelRelease::V8_0 => false,
-            SentinelRelease::V9_0_0 | SentinelRelease::V9_0 | SentinelRelease::V9_1_0 => true,
-        }
+        !matches!(self, SentinelRelease::V8_0)
     }
 
     pub(super) const fn abort_policy(self) -> AbortPolicy {
         match self {
             SentinelRelease::V8_0 => AbortPolicy::Never,
             SentinelRelease::V9_0_0 => AbortPolicy::Always,
-            SentinelRelease::V9_0 | SentinelRelease::V9_1_0 => AbortPolicy::InFailover,
+            SentinelRelease::V9_0_1
+            | SentinelRelease::V9_0
+            | SentinelRelease::V9_1_0
+            | SentinelRelease::V9_1 => AbortPolicy::InFailover,
         }
     }
 
     /// Returns whether the release crashes if a coordinated failover succeeds while it has no
     /// connection to the old primary (issue 4066, fixed by PR 4068).
     pub(super) const fn dies_without_old_primary(self) -> bool {
-        match self {
-            SentinelRelease::V8_0 | SentinelRelease::V9_0 => false,
-            SentinelRelease::V9_0_0 | SentinelRelease::V9_1_0 => true,
-        }
+        matches!(
+            self,
+            SentinelRelease::V9_0_0 | SentinelRelease::V9_0_1 | SentinelRelease::V9_1_0
+        )
+    }
+
+    /// Returns whether the peers' reports that the primary is down expire only while the Sentinel
+    /// itself considers it down (PR 2763; `sentinelAskPrimaryStateToOtherSentinels`, 9.1.2,
+    /// sentinel.c:4583).
+    pub(super) const fn keeps_stale_down_reports(self) -> bool {
+        matches!(self, SentinelRelease::V9_1_0 | SentinelRelease::V9_1)
     }
 }
 
@@ -93,10 +126,14 @@ mod tests {
             ("9.0.0", SentinelRelease::V9_0_0),
             ("9.0.5", SentinelRelease::V9_0),
             ("9.1.0", SentinelRelease::V9_1_0),
-            ("9.1.2", SentinelRelease::V9_0),
+            ("9.0.3", SentinelRelease::V9_0_1),
+            ("9.1.2", SentinelRelease::V9_1),
+            ("redis-8.6", SentinelRelease::V8_0),
             ("unstable", SentinelRelease::V9_0),
         ] {
             assert_eq!(SentinelRelease::of_server(version), release, "{version}");
+            let named = serde_json::from_value(release.name().into());
+            assert_eq!(named.ok(), Some(release));
         }
     }
 }

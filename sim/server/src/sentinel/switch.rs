@@ -20,6 +20,7 @@ impl Sentinel {
     pub(super) fn switch_to(&mut self, primary: NodeId, ctx: &mut Context<'_>) {
         let entry = &self.instances[self.primary_index()];
         let times = (entry.info_at, entry.published_at, entry.dialled_at);
+        let phases = entry.phases;
         if self.index_of(InstanceId::Node(primary)).is_none() {
             // After `SENTINEL RESET`, a peer's hello can name a node that is not in the table.
             self.instances
@@ -37,6 +38,7 @@ impl Sentinel {
         let index = self.primary_index();
         let entry = &mut self.instances[index];
         (entry.info_at, entry.published_at, entry.dialled_at) = times;
+        entry.phases = phases;
         for index in 0..self.instances.len() {
             let instance = &self.instances[index];
             if !instance.is_sentinel() && !self.is_primary(index) {
@@ -58,9 +60,11 @@ impl Sentinel {
         self.reset_failover();
         let entry = &self.instances[0];
         let times = (entry.info_at, entry.published_at, entry.dialled_at);
+        let phases = entry.phases;
         self.reset_instance(0, ctx);
         let entry = &mut self.instances[0];
         (entry.info_at, entry.published_at, entry.dialled_at) = times;
+        entry.phases = phases;
         self.emit(SentinelEvent::Reset, primary, ctx);
     }
 

@@ -128,6 +128,8 @@ pub enum CannotFailOver {
     DataTooOld,
     /// Its election has timed out. It retries later.
     Expired,
+    /// It has received no data, and `cluster-replica-no-failover` is `if-empty`.
+    Empty,
 }
 
 hashed!(list CannotFailOver::VARIANTS);
@@ -140,6 +142,7 @@ impl CannotFailOver {
                 "it was without its primary for longer than cluster-replica-validity-factor allows"
             }
             CannotFailOver::Expired => "its attempt has expired",
+            CannotFailOver::Empty => "it has no data, and cluster-replica-no-failover is if-empty",
         }
     }
 }

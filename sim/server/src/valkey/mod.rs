@@ -6,6 +6,7 @@
 //! - The other modules define its trace events, dataset and replication primitives.
 
 mod address;
+mod channel;
 mod data;
 mod dropped;
 mod epoch;
@@ -28,6 +29,7 @@ mod topology;
 mod version;
 
 pub use address::{Addr, AddressBook, AddressEntry, NodeId, split_host_and_port};
+pub use channel::{shard_channel, shard_channel_key};
 pub use data::{Dataset, MgetValueTable, StoredValue, WriteResult};
 pub use dropped::{DropCause, DroppedWrites};
 pub use epoch::Epoch;

@@ -67,7 +67,9 @@ fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (S
             | BusKind::Fail
             | BusKind::Update
             | BusKind::Ping
-            | BusKind::Pong => (StoryKind::Message, false),
+            | BusKind::Pong
+            | BusKind::Publish
+            | BusKind::PublishShard => (StoryKind::Message, false),
         },
     }
 }

@@ -78,7 +78,9 @@ fn bus(kind: BusKind) -> &'static str {
         | BusKind::Fail
         | BusKind::Update
         | BusKind::MfStart
-        | BusKind::Meet => kind.name(),
+        | BusKind::Meet
+        | BusKind::Publish
+        | BusKind::PublishShard => kind.name(),
     }
 }
 
@@ -104,6 +106,7 @@ fn reply(names: DisplayNames<'_>, reply: Reply) -> (String, ArrowStyle) {
         Reply::Value(_) => "a value".to_owned(),
         Reply::Elements(_) | Reply::Array(_) => "values".to_owned(),
         Reply::Subscribed => "subscribed".to_owned(),
+        Reply::Unsubscribed(_) => "unsubscribed".to_owned(),
         Reply::Published(_) => "a message".to_owned(),
         Reply::Info { .. } => "INFO".to_owned(),
         Reply::Sentinel(_) => "SENTINEL".to_owned(),

@@ -48,6 +48,7 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
         Command::MGet(key, more) => format!("MGET key:{key} and {more} more"),
         Command::Script(_, key) => format!("{name} key:{key}"),
         Command::Subscribe(HELLO) | Command::Hello(_) => format!("{name} __sentinel__:hello"),
+        Command::Subscribe(_) | Command::Publish(_) => format!("{name} channel:{}", command.key()?),
         Command::Sentinel(query) => sentinel_query(names, query),
         Command::FailoverMalformed(_) => "FAILOVER with unreadable arguments".to_owned(),
         Command::ReplConfAddress(addr) => {

@@ -84,6 +84,7 @@ impl Describe for Reply {
                 append!(text, "an array of ", u64::from(n))
             }
             Reply::Subscribed => append!(text, "the subscription's confirmation"),
+            Reply::Unsubscribed(_) => append!(text, "sunsubscribe"),
             Reply::Published(_) => append!(text, "a published message"),
             Reply::Error(kind) => append!(text, kind.text()),
             Reply::Redirect(Redirect {

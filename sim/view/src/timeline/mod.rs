@@ -391,7 +391,12 @@ fn class_between_nodes(message: Message) -> MessageClass {
         | BusKind::FailoverAuthAck
         | BusKind::FailoverAuthNack
         | BusKind::MfStart => true,
-        BusKind::Ping | BusKind::Pong | BusKind::Update | BusKind::Meet => false,
+        BusKind::Ping
+        | BusKind::Pong
+        | BusKind::Update
+        | BusKind::Meet
+        | BusKind::Publish
+        | BusKind::PublishShard => false,
     };
     let of_an_election = matches!(message, Message::Bus(message) if decides(message));
     if of_an_election || is_handshake(message) {

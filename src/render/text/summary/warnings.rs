@@ -158,7 +158,12 @@ fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<Stri
 }
 
 fn major(version: &str) -> Option<u32> {
-    version.split('.').next()?.parse().ok()
+    number(version).split('.').next()?.parse().ok()
+}
+
+/// Returns a version's name without the product.
+fn number(version: &str) -> &str {
+    version.strip_prefix("redis-").unwrap_or(version)
 }
 
 fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
@@ -183,7 +188,7 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
         };
         // `8.1` stands for all of its patch releases, and `7.2` asks for no particular one.
         let contains = |series: &str, release: &str| {
-            let patch = release.strip_prefix(series);
+            let patch = number(release).strip_prefix(number(series));
             patch.is_some_and(|patch| patch.is_empty() || patch.starts_with('.'))
         };
         if major(version).is_none() || contains(simulated, version) || contains(version, simulated)

@@ -184,7 +184,11 @@ fn classify(message: &Message) -> CoverageMessage {
         Message::Stream(_) | Message::Bytes { .. } => CoverageMessage::Stream,
         Message::Snapshot(_) => CoverageMessage::Snapshot,
         Message::Bus(message) => match message.kind {
-            BusKind::Ping | BusKind::Pong | BusKind::Meet => CoverageMessage::Gossip,
+            BusKind::Ping
+            | BusKind::Pong
+            | BusKind::Meet
+            | BusKind::Publish
+            | BusKind::PublishShard => CoverageMessage::Gossip,
             BusKind::FailoverAuthRequest
             | BusKind::FailoverAuthAck
             | BusKind::FailoverAuthNack

@@ -265,7 +265,8 @@ fn milestone_of(
         ClusterEvent::CannotFailOver { why } => match why {
             rebound_sim::valkey::CannotFailOver::Expired => ClusterMilestoneKind::Expires,
             // No recording has such a replica.
-            rebound_sim::valkey::CannotFailOver::DataTooOld => return None,
+            rebound_sim::valkey::CannotFailOver::DataTooOld
+            | rebound_sim::valkey::CannotFailOver::Empty => return None,
         },
         ClusterEvent::ElectionPlanned {
             delay,

@@ -400,11 +400,5 @@ impl SentinelScript {
 
 /// Returns the model's Sentinel release for a server version.
 fn release(label: &str) -> &'static str {
-    let version = label.strip_prefix("redis-").unwrap_or(label);
-    match SentinelRelease::of_server(version) {
-        SentinelRelease::V8_0 => "8.0",
-        SentinelRelease::V9_0_0 => "9.0.0",
-        SentinelRelease::V9_0 => "9.0",
-        SentinelRelease::V9_1_0 => "9.1.0",
-    }
+    SentinelRelease::of_server(label).name()
 }

@@ -1,7 +1,9 @@
 //! Election timing, ranks and abandonment, by version. The figures are those of
 //! `clusterHandleReplicaFailover` (cluster_legacy.c) at each release.
 
-use rebound_sim::valkey::{ElectionReset, Persistence, ServerEvent};
+use rebound_sim::valkey::{
+    CannotFailOver, ConfigSetting, ElectionReset, Parameter, Persistence, ServerEvent,
+};
 
 use super::*;
 
@@ -112,7 +114,7 @@ fn an_election_is_planned_by_the_cron_or_when_the_fail_arrives() {
     }
 }
 
-/// PR 762, in every version: measured with 8.0.1 and 8.1.8.
+/// PR 762: measured with 8.0.1 and 8.1.8.
 #[test]
 fn of_replicas_with_as_much_data_the_smaller_id_goes_first() {
     for version in CLUSTERS {
@@ -124,6 +126,73 @@ fn of_replicas_with_as_much_data_the_smaller_id_goes_first() {
         let ranks = |node| planned(&harness, node).first().map(|plan| plan.1);
         assert_eq!((ranks(B), ranks(E)), (Some(0), Some(1)), "{version}");
     }
+}
+
+/// Measured with Redis 7.0.15, 7.4.7, 8.6.2 and 8.8.0.
+#[test]
+fn replicas_with_as_much_data_have_the_same_rank_before_8_0() {
+    for version in ["6.2", "7.2.7", "redis-7.4", "redis-8.8"] {
+        let mut harness = two_replicas(version);
+        write(&mut harness, A);
+        harness.advance(TIMEOUT);
+        harness.kill(A);
+        harness.advance(TIMEOUT.times(3));
+        let ranks = |node| planned(&harness, node).first().map(|plan| plan.1);
+        assert_eq!((ranks(B), ranks(E)), (Some(0), Some(0)), "{version}");
+    }
+}
+
+/// PR 782: two replicas plan an election, and the winner dies too.
+#[test]
+fn before_8_0_a_replica_waits_out_its_last_election() {
+    for (version, waits) in [("7.2.7", true), ("redis-8.6", true), ("8.0.1", false)] {
+        let mut harness = two_replicas(version);
+        write(&mut harness, A);
+        harness.kill(A);
+        let won = |_, what| matches!(what, ClusterEvent::ElectionWon { .. });
+        until_seen(&mut harness, TIMEOUT.times(4), won);
+        let (winner, loser) = if harness.is_primary(B) {
+            (B, E)
+        } else {
+            (E, B)
+        };
+        harness.advance(Duration::secs(3));
+        harness.kill(winner);
+        forget(&mut harness);
+        let plans =
+            |node, what| node == loser && matches!(what, ClusterEvent::ElectionPlanned { .. });
+        let after = until_seen(&mut harness, TIMEOUT.times(5), plans);
+        assert_eq!(after > TIMEOUT.times(2), waits, "{version}: {after}");
+    }
+}
+
+/// PR 4425. Older versions refuse the value.
+#[test]
+fn if_empty_keeps_a_replica_without_data_from_standing() {
+    let setting =
+        ConfigSetting::read(Parameter::ClusterReplicaNoFailover, "if-empty").expect("a value");
+    for is_empty in [true, false] {
+        let mut harness = Harness::cluster("9.2", &[None, Some(A), None, None], |config| {
+            config.cluster_node_timeout = TIMEOUT;
+            config.cluster_replica_validity_factor = 0;
+            config.persistence = Persistence::None;
+            setting.apply(config);
+        });
+        harness.kill(A);
+        if is_empty {
+            harness.kill(B);
+            harness.start(B);
+        }
+        harness.advance(TIMEOUT.times(4));
+        assert_eq!(harness.is_primary(B), !is_empty);
+        let why = CannotFailOver::Empty;
+        let refusals = saw(&harness, B, |what| {
+            what == ClusterEvent::CannotFailOver { why }
+        });
+        assert_eq!(refusals, usize::from(is_empty));
+    }
+    let reply = asked(&mut cluster("9.1"), B, Command::ConfigSet(setting));
+    assert!(matches!(reply, Some(Reply::Error(_))), "{reply:?}");
 }
 
 /// A replica that has just started has no data, and its primary is dead. From 9.0 on it waits half
@@ -256,6 +325,32 @@ fn in_9_1_a_replica_that_has_moved_makes_the_next_election_hasty() {
         harness.advance(TIMEOUT.times(3));
         assert!(harness.is_primary(A), "{version}");
         let delay = planned(&harness, A).first().expect("a plan").0;
+        assert_eq!(delay == 0, hasty, "{version}: {delay}");
+    }
+}
+
+/// PR 4533: in 9.1 the replicas keep reporting a failed primary after it has recovered.
+#[test]
+fn in_9_1_a_primary_that_recovered_makes_the_next_election_hasty() {
+    for (version, hasty) in [("9.1", true), ("9.2", false)] {
+        let mut harness = two_replicas(version);
+        let allow_failover = |harness: &mut Harness, allow: bool| {
+            for node in [B, E] {
+                harness.tune(node, |config| config.cluster_replica_no_failover = !allow);
+            }
+        };
+        write(&mut harness, A);
+        allow_failover(&mut harness, false);
+        harness.stop(A, true);
+        harness.advance(TIMEOUT.times(2));
+        harness.stop(A, false);
+        harness.advance(TIMEOUT.times(4));
+        allow_failover(&mut harness, true);
+        harness.advance(TIMEOUT);
+        harness.delay_bus(Duration::millis(5));
+        harness.kill(A);
+        harness.advance(TIMEOUT.times(3));
+        let delay = planned(&harness, B).first().expect("a plan").0;
         assert_eq!(delay == 0, hasty, "{version}: {delay}");
     }
 }

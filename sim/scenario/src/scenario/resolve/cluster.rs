@@ -7,7 +7,10 @@ use crate::scenario::ClusterPlan;
 use crate::scenario::format::{NodeSection, ScenarioFile, StepSpec};
 use crate::scenario::plan::NodePlan;
 use rebound_server::text::quoted;
-use rebound_server::valkey::{AddressBook, HASH_SLOTS, HashSlot, NodeId};
+use rebound_server::valkey::{
+    AddressBook, Behaviour, Config, ConfigSetting, HASH_SLOTS, HashSlot, NodeId, Parameter,
+};
+use serde_json::{Map, Value};
 
 /// The maximum number of keys that share a hash tag.
 const MAX_PER_TAG: u64 = 1_000_000;
@@ -55,6 +58,61 @@ pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<Clu
         loaded: false,
         keys_per_tag,
     }))
+}
+
+/// Applies `changes` to `base`. `cluster-replica-no-failover` takes a word as well as a boolean, and
+/// sets two fields.
+pub(super) fn config_with_changes(
+    path: &str,
+    base: &Config,
+    changes: &Map<String, Value>,
+) -> Result<Config> {
+    let parameter = Parameter::ClusterReplicaNoFailover;
+    let mut changes = changes.clone();
+    let written = changes.remove(parameter.name());
+    let mut config: Config = check::with_changes(path, base, &changes)?;
+    config.cluster_replica_no_failover_if_empty = base.cluster_replica_no_failover_if_empty;
+    let Some(written) = written else {
+        return Ok(config);
+    };
+    let word = written.as_bool().map(|yes| if yes { "yes" } else { "no" });
+    let word = word.or(written.as_str()).unwrap_or_default();
+    let Ok(setting) = ConfigSetting::read(parameter, word) else {
+        bail!(
+            format!("{path}.{}", parameter.name()),
+            "found {written}, expected true, false or \"if-empty\""
+        );
+    };
+    setting.apply(&mut config);
+    Ok(config)
+}
+
+/// Rejects `cluster-replica-no-failover if-empty` at a node whose version would not start with it.
+pub(super) fn check_no_failover(
+    scenario: &ScenarioFile,
+    nodes: &[NodePlan],
+    behaviour: &'static Behaviour,
+) -> Result<()> {
+    let key = Parameter::ClusterReplicaNoFailover.name();
+    for (index, (node, written)) in nodes.iter().zip(&scenario.nodes).enumerate() {
+        let behaviour = node.behaviour.unwrap_or(behaviour);
+        if node.config.cluster_replica_no_failover_if_empty
+            && !behaviour.cluster.no_failover_if_empty
+        {
+            let own = written
+                .config
+                .as_ref()
+                .filter(|own| own.0.contains_key(key));
+            let section = own.map_or("config".to_owned(), |_| format!("nodes[{index}].config"));
+            bail!(
+                format!("{section}.{key}"),
+                "\"if-empty\" is new in 9.2, but {} runs {}: expected true, false, or \"behaviour\": \"9.2\"",
+                quoted(&node.name),
+                behaviour.name
+            );
+        }
+    }
+    Ok(())
 }
 
 /// Records the hostnames that nodes announce to clients.

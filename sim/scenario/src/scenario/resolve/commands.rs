@@ -38,9 +38,6 @@ pub(super) fn check_mode(command: Command, cluster: bool) -> Result<(), String> 
             "every node of a cluster refuses REPLICAOF: expected \"CLUSTER FAILOVER TAKEOVER\" at the replica"
                 .to_owned(),
         ),
-        (CommandKind::Publish, true) => Err(
-            "PUBLISH travels over the cluster bus, which is not modelled".to_owned(),
-        ),
         (
             CommandKind::ClusterFailover
             | CommandKind::ClusterSetSlot

@@ -67,6 +67,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     }
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
+    cluster::check_no_failover(scenario, &nodes, behaviour)?;
     cluster::hostnames(scenario, &names, &mut addresses)?;
     let network = network::network(&scenario.network, &names)?;
     let groups = clients::groups(&scenario.clients, &nodes, &names, &limits, cluster.as_ref())?;

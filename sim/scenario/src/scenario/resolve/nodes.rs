@@ -7,7 +7,7 @@ use crate::scenario::string_or_object::{BehaviourName, ConfigOverrides};
 use rebound_engine::Duration;
 use rebound_server::text::no_such;
 use rebound_server::valkey::{
-    AddressBook, Behaviour, Config, NodeId, Parameter, RedirectLoopGuard,
+    AddressBook, Behaviour, Config, NodeId, Parameter, RedirectLoopGuard, Remedy,
 };
 
 /// The port of every DNS name.
@@ -111,7 +111,7 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
     let Some(ConfigOverrides(changes)) = changes else {
         return Ok(base.clone());
     };
-    let config: Config = check::with_changes(path, base, changes)?;
+    let config = super::cluster::config_with_changes(path, base, changes)?;
     let at = |key: &str| format!("{path}.{key}");
     // These are the simulator's limits, which differ from those of `CONFIG SET`.
     for (parameter, value, max) in [
@@ -155,9 +155,15 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
     Ok(config)
 }
 
-/// Resolves one node's behaviour, which cannot include a client-side remedy.
+/// Resolves one node's behaviour, which cannot include a remedy for clients or Sentinels.
 fn node_behaviour(path: String, name: &BehaviourName) -> Result<&'static Behaviour> {
     let behaviour = names::behaviour(&path, name)?;
+    if behaviour.remedies.has(Remedy::ExpireDownReports) {
+        bail!(
+            path,
+            "\"expire-down-reports\" is a Sentinel rule: expected it in the scenario's behaviour"
+        );
+    }
     match behaviour.client_guard {
         RedirectLoopGuard::AsLibrary => Ok(behaviour),
         RedirectLoopGuard::Everywhere => Err(FieldError::new(

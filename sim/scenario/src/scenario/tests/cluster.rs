@@ -270,7 +270,6 @@ fn a_cluster_rejects_standalone_features() {
     for (command, part) in [
         ("FAILOVER TO a2 6379", "CLUSTER FAILOVER"),
         ("REPLICAOF NO ONE", "TAKEOVER"),
-        ("PUBLISH 1 x", "cluster bus"),
         ("CLUSTER FAILOVER FORC", "nearest: \"FORCE\""),
         ("CLUSTER FAILOVR", "nearest: \"FAILOVER\""),
         ("CLUSTER", "takes a subcommand"),
@@ -339,8 +338,6 @@ fn clients_that_do_not_fit_a_cluster() {
     for (workload, part) in [
         (json!({"mix": {"mget": 1}}), "keys_per_tag is 1"),
         (json!({"mix": {"multi": 1}}), "transaction_size is 2"),
-        (json!({"mix": {"publish": 1}}), "publish"),
-        (json!({"mix": {"subscribe": 1}}), "subscribe"),
     ] {
         rejects(
             "/clients",
@@ -426,4 +423,26 @@ fn a_policy_that_contradicts_itself_is_a_mistake() {
     let error = parse_value(&document).expect_err("a new connection moves the whole client");
     assert_eq!(error.path, "clients[0]");
     assert!(error.to_string().contains("policy.scope"), "{error}");
+}
+
+#[test]
+fn if_empty_needs_9_2_and_is_inherited_by_nodes() {
+    let (key, path) = (
+        "cluster-replica-no-failover",
+        "config.cluster-replica-no-failover",
+    );
+    rejects("/config", json!({key: "if-empty"}), path, &["new in 9.2"]);
+    rejects("/config", json!({key: "never"}), path, &["\"if-empty\""]);
+    let mut document = base();
+    set(&mut document, "/behaviour", json!("9.2"));
+    set(&mut document, "/config", json!({key: "if-empty"}));
+    set(&mut document, "/nodes/0/config", json!({"hz": 20}));
+    set(&mut document, "/nodes/1/config", json!({key: true}));
+    let plan = parse_value(&document).expect("a scenario");
+    let parameter = rebound_server::valkey::Parameter::ClusterReplicaNoFailover;
+    let lines = [0, 1].map(|node| parameter.directive(&plan.nodes[node].config));
+    assert_eq!(
+        lines,
+        ["if-empty", "yes"].map(|value| format!("{key} {value}"))
+    );
 }

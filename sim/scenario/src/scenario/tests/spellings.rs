@@ -133,7 +133,7 @@ fn alternative_spellings_give_the_same_plan() {
             sentinel(
                 json!({"version": "valkey:9.0.3-alpine", "master-reboot-down-after-period": 0}),
             ),
-            sentinel(json!({"version": "9.1.0"})),
+            sentinel(json!({"version": "9.0.1"})),
         ),
         (policy(json!("Valkey-Java")), policy(json!("valkey-java"))),
     ] {

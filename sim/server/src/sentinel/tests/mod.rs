@@ -394,7 +394,9 @@ fn a_sentinel_in_tilt_does_not_act() {
 fn some_releases_die_when_the_old_primary_is_gone_after_a_coordinated_failover() {
     for (release, dies) in [
         (SentinelRelease::V9_0_0, true),
+        (SentinelRelease::V9_0_1, true),
         (SentinelRelease::V9_1_0, true),
+        (SentinelRelease::V9_1, false),
         (SentinelRelease::V9_0, false),
     ] {
         let config = SentinelConfig { release, ..quick() };

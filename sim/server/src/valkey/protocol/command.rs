@@ -7,7 +7,9 @@ use super::config::ConfigSetting;
 use super::error::ErrorKind;
 use super::message::WriteId;
 use crate::valkey::sentinel_messages::{HelloId, SentinelQuery};
-use crate::valkey::{Addr, Epoch, HashSlot, NodeId, Offset, ReplId, Script, SlotRange, SyncSlots};
+use crate::valkey::{
+    Addr, Epoch, HashSlot, NodeId, Offset, ReplId, Script, SlotRange, SyncSlots, shard_channel_key,
+};
 
 /// A command with its arguments.
 ///
@@ -42,9 +44,9 @@ pub enum Command {
     Exec,
     /// `DISCARD`
     Discard,
-    /// `SUBSCRIBE channel`
+    /// `SUBSCRIBE channel`, or `SSUBSCRIBE` for a [`shard_channel`](crate::valkey::shard_channel).
     Subscribe(u32),
-    /// `PUBLISH channel message`
+    /// `PUBLISH channel message`, or `SPUBLISH` for a shard channel.
     Publish(u32),
     /// `PING`
     Ping,
@@ -313,8 +315,16 @@ impl Command {
             Command::Multi => CommandParts::of(Kind::Multi),
             Command::Exec => CommandParts::of(Kind::Exec),
             Command::Discard => CommandParts::of(Kind::Discard),
-            Command::Subscribe(_) => CommandParts::of(Kind::Subscribe),
-            Command::Publish(_) | Command::Hello(_) => CommandParts::of(Kind::Publish),
+            // A shard channel is routed like a key.
+            Command::Subscribe(channel) => match shard_channel_key(channel) {
+                Some(key) => CommandParts::on(Kind::SSubscribe, key),
+                None => CommandParts::of(Kind::Subscribe),
+            },
+            Command::Publish(channel) => match shard_channel_key(channel) {
+                Some(key) => CommandParts::on(Kind::SPublish, key),
+                None => CommandParts::of(Kind::Publish),
+            },
+            Command::Hello(_) => CommandParts::of(Kind::Publish),
             Command::Sentinel(_) => CommandParts::of(Kind::Sentinel),
             Command::Ping => CommandParts::of(Kind::Ping),
             Command::Info => CommandParts::of(Kind::Info),
@@ -630,6 +640,9 @@ command_table! {
     LRange          "LRANGE"                           [READ]                       Nothing;
     LIndex          "LINDEX"                           [READ]                       Nothing;
     LTrim           "LTRIM"                            [WRITE]                      Otherwise;
+    // Sharded pub/sub, which workloads send too.
+    SSubscribe      "SSUBSCRIBE"                       [STALE LOADING PUBSUB]       Nothing;
+    SPublish        "SPUBLISH"                         [MAY_REPLICATE STALE LOADING] Nothing;
 }
 
 hashed!(list CommandKind);
@@ -654,6 +667,17 @@ impl CommandKind {
     #[inline]
     pub const fn is_blocking_pop(self) -> bool {
         self.flags().any(Flags::BLOCKING) && self.flags().any(Flags::WRITE)
+    }
+
+    /// Returns `true` for `SUBSCRIBE` and `SSUBSCRIBE`.
+    #[inline]
+    pub const fn subscribes(self) -> bool {
+        matches!(self, CommandKind::Subscribe | CommandKind::SSubscribe)
+    }
+
+    /// Returns `true` for the commands of shard channels.
+    pub const fn is_sharded_pubsub(self) -> bool {
+        matches!(self, CommandKind::SSubscribe | CommandKind::SPublish)
     }
 
     /// Returns the command's effect on its key.

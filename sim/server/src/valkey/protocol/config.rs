@@ -40,8 +40,14 @@ pub struct Config {
     /// `cluster-replica-validity-factor`: the number of node timeouts for which a replica may have
     /// been disconnected from its primary and still start an election. Zero means no limit.
     pub cluster_replica_validity_factor: u32,
-    /// `cluster-replica-no-failover`: the node never starts an election by itself.
+    /// `cluster-replica-no-failover`: the node never starts an election by itself. With `if-empty`
+    /// (9.2) it starts none until it has received data.
+    #[schemars(schema_with = "no_failover_schema")]
     pub cluster_replica_no_failover: bool,
+    /// `cluster-replica-no-failover` is `if-empty`. It has no key of its own: a [`ConfigSetting`]
+    /// sets both fields.
+    #[serde(skip)]
+    pub cluster_replica_no_failover_if_empty: bool,
     /// `cluster-allow-replica-migration`: a replica may migrate to an orphaned primary, and a node
     /// that loses its slots replicates their new owner.
     pub cluster_allow_replica_migration: bool,
@@ -93,6 +99,13 @@ pub struct Config {
     pub persistence: Persistence,
 }
 
+/// The third value of `cluster-replica-no-failover`, after `no` and `yes`, and its number.
+const IF_EMPTY: (&str, u32) = ("if-empty", 2);
+
+fn no_failover_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"anyOf": [{"type": "boolean"}, {"const": IF_EMPTY.0}]})
+}
+
 /// The data that survive a restart.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -122,6 +135,7 @@ impl Default for Config {
             cluster_manual_failover_timeout: Duration::secs(5),
             cluster_replica_validity_factor: 10,
             cluster_replica_no_failover: false,
+            cluster_replica_no_failover_if_empty: false,
             cluster_allow_replica_migration: true,
             cluster_migration_barrier: 1,
             cluster_require_full_coverage: true,
@@ -247,6 +261,9 @@ macro_rules! parameters {
                 match self.parameter {
                     $(Parameter::$parameter => config.$field = field!(set $syntax self.value),)*
                 }
+                if self.parameter == Parameter::ClusterReplicaNoFailover {
+                    config.cluster_replica_no_failover_if_empty = self.is_if_empty();
+                }
             }
         }
     };
@@ -291,6 +308,11 @@ impl Parameter {
 
     /// Returns the line of `valkey.conf` for the value in `config`. A duration is rounded down.
     pub fn directive(self, config: &Config) -> String {
+        if self == Parameter::ClusterReplicaNoFailover
+            && config.cluster_replica_no_failover_if_empty
+        {
+            return format!("{} {}", self.name(), IF_EMPTY.0);
+        }
         let nanos = self.unit().map_or(1, |(_, nanos)| nanos);
         format!("{} {}", self.name(), self.format(self.get(config) / nanos))
     }
@@ -339,6 +361,11 @@ impl ConfigSetting {
     /// # Errors
     /// A description of the valid values.
     pub fn read(parameter: Parameter, text: &str) -> Result<ConfigSetting, String> {
+        let may_be_if_empty = parameter == Parameter::ClusterReplicaNoFailover;
+        if may_be_if_empty && text.eq_ignore_ascii_case(IF_EMPTY.0) {
+            let value = IF_EMPTY.1;
+            return Ok(ConfigSetting { parameter, value });
+        }
         let syntax = parameter.syntax();
         let number = |text: &str, unit: u32| {
             let number: u32 = text.parse().ok()?;
@@ -365,6 +392,7 @@ impl ConfigSetting {
             }
         };
         let expected = || match syntax {
+            ConfigValueSyntax::YesNo if may_be_if_empty => "yes, no or if-empty".to_owned(),
             ConfigValueSyntax::YesNo => "yes or no".to_owned(),
             ConfigValueSyntax::Number(min, u32::MAX) => format!("a number, at least {min}"),
             ConfigValueSyntax::Number(min, max) => format!("a number from {min} to {max}"),
@@ -379,7 +407,15 @@ impl ConfigSetting {
 
     /// Returns the value in the syntax of `valkey.conf`.
     pub fn text(self) -> String {
+        if self.is_if_empty() {
+            return IF_EMPTY.0.to_owned();
+        }
         self.parameter.format(self.value.into())
+    }
+
+    /// Returns whether this is `cluster-replica-no-failover if-empty`, which is new in 9.2.
+    pub fn is_if_empty(self) -> bool {
+        self.parameter == Parameter::ClusterReplicaNoFailover && self.value == IF_EMPTY.1
     }
 }
 

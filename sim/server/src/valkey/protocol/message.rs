@@ -293,6 +293,8 @@ pub enum Reply {
     Sentinel(SentinelReply),
     /// The reply to an external client's request, which a [`Module`](crate::valkey::Module) stores.
     Module(ExternalRequestId),
+    /// `sunsubscribe`, pushed to a subscriber of this shard channel when its slot changes owner.
+    Unsubscribed(u32),
 }
 
 hashed!(enum Reply {
@@ -319,6 +321,7 @@ hashed!(enum Reply {
     ConfigEpoch { bumped, epoch },
     Sentinel(answer),
     Module(call),
+    Unsubscribed(channel),
 });
 
 impl Reply {
@@ -349,6 +352,7 @@ impl Reply {
             Reply::Elements(elements) => format!("*{}", elements.count),
             Reply::Subscribed => "subscribed".to_owned(),
             Reply::Published(_) => "message".to_owned(),
+            Reply::Unsubscribed(_) => "sunsubscribe".to_owned(),
             Reply::Error(error) => error.text().to_owned(),
             Reply::Redirect(Redirect { kind, to, .. }) => format!("-{kind} {}", address(to)),
             Reply::Info { .. } => "what the node is".to_owned(),
@@ -455,6 +459,10 @@ pub enum BusKind {
     MfStart,
     /// A `PING` that makes the receiver add the unknown sender to its node table.
     Meet,
+    /// A published message, sent to every node.
+    Publish,
+    /// A message of a shard channel, sent to the nodes of the shard.
+    PublishShard,
 }
 
 hashed!(
@@ -468,6 +476,8 @@ hashed!(
         MfStart,
         FailoverAuthNack,
         Meet,
+        Publish,
+        PublishShard,
     }
 );
 
@@ -484,6 +494,8 @@ impl BusKind {
             BusKind::Update => "UPDATE",
             BusKind::MfStart => "MFSTART",
             BusKind::Meet => "MEET",
+            BusKind::Publish => "PUBLISH",
+            BusKind::PublishShard => "PUBLISHSHARD",
         }
     }
 }

@@ -48,10 +48,11 @@ pub enum StartMode {
     /// The process was running before time zero, in sync with its primary and replicas.
     ///
     /// Its first `replicationCron` has already run. No replica is attached to a new process, so
-    /// that run's PING (8.0.1, replication.c:4545) reached none, and the next one is due nine runs
-    /// later.
+    /// that run's PING (8.0.1, replication.c:4545) reached none. The next one is due nine runs
+    /// later, less the whole seconds of `phase`.
     Earlier {
-        /// The phase of `serverCron` within its second.
+        /// The phase of `serverCron` within its second, plus a second for each further run of
+        /// `replicationCron`.
         phase: Duration,
         /// The host's clock, which later processes inherit.
         clock: HostClock,
@@ -259,9 +260,11 @@ impl Server {
             StartMode::Earlier { phase, clock, .. } => {
                 self.clock = clock;
                 let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
+                let second = Duration::secs(1);
+                let (runs, phase) = (phase.0 / second.0, Duration(phase.0 % second.0));
                 self.cron_loops = phase.0 / period.0;
                 self.next_cron = turn.now + Duration(phase.0 % period.0) + Duration(1);
-                self.replication_cron_loops = 1;
+                self.replication_cron_loops = 1 + runs;
             }
             StartMode::Now => {
                 self.cron_loops = 0;

@@ -44,6 +44,20 @@ impl ClientIndex {
         }
     }
 
+    /// Removes all clients from the topics that `ends` accepts. Returns each with its topic.
+    pub(super) fn remove_topics(&mut self, ends: impl Fn(u32) -> bool) -> Vec<(ConnSlot, u32)> {
+        let mut removed = Vec::new();
+        self.topics.retain(|&(topic, sequence), slot| {
+            let ends = ends(topic);
+            if ends {
+                self.clients.remove(&(*slot, topic, sequence));
+                removed.push((*slot, topic));
+            }
+            !ends
+        });
+        removed
+    }
+
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
         self.topics.is_empty()

@@ -8,7 +8,7 @@ use crate::valkey::pause::{PausePurpose, PausedActions};
 use crate::valkey::sentinel_messages::{EVENTS, HELLO};
 use crate::valkey::{
     Command, CommandKind, ErrorKind, ErrorWording, InjectedDefect, Message, MessageId, ReplOp,
-    Reply, RequestTag, ServerEvent, StoredValue, WriteId, WriteResult,
+    Reply, RequestTag, ServerEvent, StoredValue, WriteId, WriteResult, shard_channel_key,
 };
 use rebound_engine::Duration;
 
@@ -227,6 +227,11 @@ impl Server {
                 self.config_rewrite(turn);
                 Reply::Ok
             }
+            Command::ConfigSet(setting)
+                if setting.is_if_empty() && !turn.behaviour.cluster.no_failover_if_empty =>
+            {
+                Reply::Error(ErrorKind::Other)
+            }
             Command::ConfigSet(setting) => {
                 setting.apply(turn.config);
                 Reply::Ok
@@ -428,7 +433,8 @@ impl Server {
         self.publish_and_propagate(channel, message, turn)
     }
 
-    /// Delivers a message to the local subscribers and propagates it to the replicas.
+    /// Delivers a message to the local subscribers and propagates it: over the bus in a cluster,
+    /// and otherwise to the replicas.
     fn publish_and_propagate(
         &mut self,
         channel: u32,
@@ -436,7 +442,11 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
         let receivers = self.publish(channel, message, turn);
-        self.propagate(ReplOp::Publish(channel, message));
+        if self.cluster.is_some() {
+            self.cluster_propagate_publish(channel, message, turn);
+        } else {
+            self.propagate(ReplOp::Publish(channel, message));
+        }
         Reply::Int(receivers)
     }
 
@@ -448,11 +458,10 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) -> u32 {
         let mut receivers = 0;
-        for slot in self
-            .subscribers
-            .of(channel)
-            .chain(self.subscribers.of(EVENTS))
-        {
+        // Patterns do not match shard channels.
+        let by_pattern =
+            (self.subscribers.of(EVENTS)).filter(|_| shard_channel_key(channel).is_none());
+        for slot in self.subscribers.of(channel).chain(by_pattern) {
             let message = Message::Reply {
                 tag: RequestTag::PUSHED,
                 reply: Reply::Published(message),

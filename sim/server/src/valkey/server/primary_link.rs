@@ -501,6 +501,7 @@ impl Server {
             | Reply::Elements(_)
             | Reply::Subscribed
             | Reply::Published(_)
+            | Reply::Unsubscribed(_)
             | Reply::Redirect(_)
             | Reply::Topology(_)
             | Reply::Reset

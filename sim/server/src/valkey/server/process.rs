@@ -413,6 +413,8 @@ fn unknown_command_error(kind: CommandKind) -> Option<ErrorKind> {
         (CommandKind::FCall, ErrorKind::UnknownFCall),
         (CommandKind::FCallNoWrites, ErrorKind::UnknownFCall),
         (CommandKind::FCallRo, ErrorKind::UnknownFCallRo),
+        (CommandKind::SSubscribe, ErrorKind::UnknownCommand),
+        (CommandKind::SPublish, ErrorKind::UnknownCommand),
     ];
     let error = errors.iter().find(|(unknown, _)| *unknown == kind);
     error.map(|(_, error)| *error)

@@ -165,7 +165,11 @@ fn has_failover(base: BaseVersion) -> bool {
         | BaseVersion::V8_0_1
         | BaseVersion::V8_0_9
         | BaseVersion::V8_1_1
-        | BaseVersion::V8_1 => false,
+        | BaseVersion::V8_1
+        | BaseVersion::Redis7_4
+        | BaseVersion::Redis8_0
+        | BaseVersion::Redis8_6
+        | BaseVersion::Redis8_8 => false,
         BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2 => true,
     }
 }

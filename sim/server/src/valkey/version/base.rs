@@ -1,11 +1,16 @@
 //! The modelled server versions, and the mapping of version strings to them.
 
+use std::cmp::Ordering;
+
 use strum::{EnumCount, VariantArray};
 
 use super::behaviour::{self, BEHAVIOURS, Behaviour};
 
 /// A server version to which remedies can be applied.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
+///
+/// Versions compare by age, except that Redis 7.4 and later come between 7.2.7 and Valkey 8.0. So
+/// `base >= V8_0_0Rc1` means that a version has Valkey's changes.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 pub enum BaseVersion {
     /// Redis 6.2.0 to 6.2.7.
     V6_2_7,
@@ -29,10 +34,31 @@ pub enum BaseVersion {
     V9_1,
     /// 9.2, modelled in part from its source.
     V9_2,
+    /// Redis 7.4.
+    Redis7_4,
+    /// Redis 8.0 to 8.4.
+    Redis8_0,
+    /// Redis 8.6.
+    Redis8_6,
+    /// Redis 8.8.
+    Redis8_8,
+}
+
+impl Ord for BaseVersion {
+    fn cmp(&self, other: &BaseVersion) -> Ordering {
+        let key = |base: BaseVersion| (base.is_valkey_after_fork(), base as u8);
+        key(*self).cmp(&key(*other))
+    }
+}
+
+impl PartialOrd for BaseVersion {
+    fn partial_cmp(&self, other: &BaseVersion) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 impl BaseVersion {
-    /// All versions, oldest first.
+    /// All versions, oldest first, with those of Redis after the fork at the end.
     pub const ALL: [BaseVersion; BaseVersion::COUNT] =
         *BaseVersion::VARIANTS.first_chunk().unwrap();
 
@@ -50,7 +76,35 @@ impl BaseVersion {
             BaseVersion::V9_0 => behaviour::V9_0,
             BaseVersion::V9_1 => behaviour::V9_1,
             BaseVersion::V9_2 => behaviour::V9_2,
+            BaseVersion::Redis7_4 => behaviour::REDIS_7_4,
+            BaseVersion::Redis8_0 => behaviour::REDIS_8_0,
+            BaseVersion::Redis8_6 => behaviour::REDIS_8_6,
+            BaseVersion::Redis8_8 => behaviour::REDIS_8_8,
         }
+    }
+
+    /// Returns whether this is Redis 7.4 or later.
+    pub const fn is_redis_after_fork(self) -> bool {
+        matches!(
+            self,
+            BaseVersion::Redis7_4
+                | BaseVersion::Redis8_0
+                | BaseVersion::Redis8_6
+                | BaseVersion::Redis8_8
+        )
+    }
+
+    const fn is_valkey_after_fork(self) -> bool {
+        self as u8 > BaseVersion::V7_2_7 as u8 && !self.is_redis_after_fork()
+    }
+
+    /// Returns the releases that lead to this version and follow it, oldest first. After the fork
+    /// they are Valkey's, unless this version is Redis.
+    pub fn lineage(self) -> impl Iterator<Item = BaseVersion> {
+        BaseVersion::ALL.into_iter().filter(move |other| {
+            *other <= BaseVersion::V7_2_7
+                || other.is_redis_after_fork() == self.is_redis_after_fork()
+        })
     }
 
     /// Returns the version number, such as `8.0.1`.
@@ -66,12 +120,17 @@ type VersionNumber = (u32, u32, u32);
 /// 7.9.240 (`VALKEY_VERSION`, version.h).
 const CANDIDATE: u32 = 240;
 
+/// The prefix of a Redis version's name.
+const REDIS_PREFIX: &str = "redis-";
+
 impl Behaviour {
     /// Returns the behaviour of a server with this version, or `None` if the version is not
     /// modelled. Accepts `8.1.8`, `8.0.0-rc1`, `unstable`, or the output of `--version`, such as
     /// `Valkey server v=9.1.2 sha=…`.
     ///
     /// - Redis 6.2 has two behaviours: up to 6.2.7, and from 6.2.8. Redis 7.0 and 7.2 map to 7.2.7.
+    /// - A number that Valkey has means Valkey, unless `redis-` or `Redis server` precedes it. A
+    ///   number that only Redis has, such as 7.4 or 8.6, means Redis.
     /// - 8.0.0-rc2 and later candidates map to 8.0.1, as does the development version of October
     ///   2024 (`unstable`, `v=255.255.255`). That of 2 June 2026 (`unstable-20260602`) maps to 9.1,
     ///   from which it differs by PR 3505. Other development versions are not modelled, and their
@@ -81,14 +140,21 @@ impl Behaviour {
     /// - Release candidates of 9.0 are not modelled, because it is unknown which of them include PR
     ///   2329.
     pub fn of_server(version: &str) -> Option<&'static Behaviour> {
-        Some(behaviour_of(base_of(extract_version(version))?))
+        let number = extract_version(version);
+        let base = match number.strip_prefix(REDIS_PREFIX) {
+            Some(number) => redis_base_of(number),
+            None if version.trim_start().starts_with("Redis") => redis_base_of(number),
+            None => base_of(number),
+        };
+        base.map(behaviour_of)
     }
 
-    /// Returns the behaviour of a plain release number such as `8.0.7` or `7.0`, if it is modelled.
+    /// Returns the behaviour of a plain release number such as `8.0.7`, `7.0` or `redis-8.0.3`, if
+    /// it is modelled.
     pub(super) fn of_release(number: &str) -> Option<&'static Behaviour> {
         let is_number = |c: char| c.is_ascii_digit() || c == '.';
-        let base = number.chars().all(is_number).then(|| base_of(number))??;
-        Some(behaviour_of(base))
+        let digits = number.strip_prefix(REDIS_PREFIX).unwrap_or(number);
+        (digits.chars().all(is_number)).then(|| Behaviour::of_server(number))?
     }
 }
 
@@ -118,6 +184,17 @@ fn parse_version(version_string: &str) -> Option<(VersionNumber, &str)> {
     parts.next().is_none().then_some((number, suffix))
 }
 
+fn redis_base_of(version_string: &str) -> Option<BaseVersion> {
+    match parse_version(version_string)?.0 {
+        (6, 2, _) | (7, 0 | 2, _) => base_of(version_string),
+        (7, 4, _) => Some(BaseVersion::Redis7_4),
+        (8, 0 | 2 | 4, _) => Some(BaseVersion::Redis8_0),
+        (8, 6, _) => Some(BaseVersion::Redis8_6),
+        (8, 8, _) => Some(BaseVersion::Redis8_8),
+        _ => None,
+    }
+}
+
 fn base_of(version_string: &str) -> Option<BaseVersion> {
     match version_string {
         // A version without a patch number means its latest patch release.
@@ -134,6 +211,7 @@ fn base_of(version_string: &str) -> Option<BaseVersion> {
         (6, 2, 0..8) => Some(BaseVersion::V6_2_7),
         (6, 2, _) => Some(BaseVersion::V6_2),
         (7, 0 | 2, _) => Some(BaseVersion::V7_2_7),
+        (7, 4, _) | (8, 2.., _) => redis_base_of(version_string),
         (7, 9, CANDIDATE) => Some(BaseVersion::V8_0_0Rc1),
         (7, 9, patch) if patch > CANDIDATE => Some(BaseVersion::V8_0_1),
         (8, 0, 0) if suffix == "rc1" => Some(BaseVersion::V8_0_0Rc1),
@@ -205,7 +283,11 @@ mod tests {
             ("9.1.240", None),
             ("9.2.0", Some("9.2")),
             ("9.2.240", None),
-            ("7.4.1", None),
+            ("7.4.1", Some("redis-7.4")),
+            ("8.0.3", Some("8.0.1")),
+            ("Redis server v=8.0.3 sha=00000000:0", Some("redis-8.0")),
+            ("Redis server v=8.8.0 sha=46690297:0", Some("redis-8.8")),
+            ("Redis server v=9.0.0 sha=00000000:0", None),
             ("10.0.0", None),
             ("6.2.6", Some("6.2.7")),
             ("6.2.8", Some("6.2")),
@@ -231,7 +313,12 @@ mod tests {
             ("8.1.3", Some("8.1")),
             ("8.0.2", Some("8.0.1")),
             ("7.0.15", Some("7.2.7")),
-            ("8.2.1", None),
+            ("8.2.1", Some("redis-8.0")),
+            ("8.6.1", Some("redis-8.6")),
+            ("redis-8.0.3", Some("redis-8.0")),
+            ("redis-6.2", Some("6.2")),
+            ("redis-8.1", None),
+            ("8.3.1", None),
             ("8.0.1-target-holds", None),
             ("8.0.1+dfsg1", None),
             ("unstable", None),
@@ -242,6 +329,15 @@ mod tests {
         }
         let found = Behaviour::find("8.1.3+target-holds").map(|behaviour| behaviour.name);
         assert_eq!(found, Ok("8.1+target-holds"));
+    }
+
+    #[test]
+    fn redis_has_none_of_valkeys_changes() {
+        assert!(BaseVersion::V7_2_7 < BaseVersion::Redis7_4);
+        assert!(BaseVersion::Redis8_8 < BaseVersion::V8_0_0Rc1);
+        let names = |base: BaseVersion| base.lineage().map(BaseVersion::name).collect::<Vec<_>>();
+        assert_eq!(names(BaseVersion::Redis8_6)[2..4], ["7.2.7", "redis-7.4"]);
+        assert_eq!(names(BaseVersion::V6_2).last(), Some(&"9.2"));
     }
 
     /// The name and aliases of each base version map back to it.

@@ -232,6 +232,9 @@ pub struct Behaviour {
     pub snapshot_reader: SnapshotReader,
     /// The response to the first ACK of an empty replication stream.
     pub empty_stream: EmptyReplStreamRule,
+    /// Sentinels keep their peers' reports that the primary is down while they consider it up (PR
+    /// 2763). They take this from the run's behaviour, unless the scenario names their release.
+    pub stale_down_reports: bool,
     /// The rules that Redis 7.0 changed.
     pub redis: RedisRules,
     /// The rules of cluster mode.
@@ -266,6 +269,7 @@ pub(super) const RC1: Behaviour = Behaviour {
     dual_channel: true,
     snapshot_reader: SnapshotReader::EventLoop,
     empty_stream: EmptyReplStreamRule::Silent,
+    stale_down_reports: false,
     redis: RedisRules::V7_0,
     cluster: ClusterRules::V8_0_RC1,
     defect: None,
@@ -345,12 +349,14 @@ pub(super) const V9_1: Behaviour = Behaviour {
     name: "9.1",
     aliases: &["9.1.0", "9.1.1", "9.1.2"],
     summary: "as 9.0; a failover that ends in a dual-channel resync succeeds (PR 2659); in a \
-              cluster the best replica elects itself at once (PR 2227)",
+              cluster the best replica elects itself at once (PR 2227); Sentinel keeps old reports \
+              that the primary is down (PR 2763)",
     source: "recordings of 9.1.0, 9.1.1 and 9.1.2; blocked.c and replication.c of 9.x",
     base: BaseVersion::V9_1,
     wording: ErrorWording::V9_1,
     dual_channel_reply: DualChannelReply::Accepts,
     empty_stream: EmptyReplStreamRule::Ping,
+    stale_down_reports: true,
     cluster: ClusterRules::V9_1,
     ..V9_0
 };
@@ -410,6 +416,47 @@ pub(super) const V6_2: Behaviour = Behaviour {
     ..V7_2_7
 };
 
+/// Redis 7.4, the first release after the fork.
+pub(super) const REDIS_7_4: Behaviour = Behaviour {
+    name: "redis-7.4",
+    aliases: &["7.4"],
+    summary: "as 7.2.7; CLIENT UNBLOCK leaves postponed clients alone; in a cluster a demoted \
+              primary's announcement moves its slots to the new one",
+    source: "Redis 7.4.1 cluster_legacy.c; compared with Redis 7.4.7",
+    base: BaseVersion::Redis7_4,
+    postponed_unblock: PostponedUnblock::Refused,
+    cluster: ClusterRules::REDIS_7_4,
+    ..V7_2_7
+};
+
+/// Redis 8.0 to 8.4. The second connection of a full resync (`repl-rdb-channel`) is not modelled.
+pub(super) const REDIS_8_0: Behaviour = Behaviour {
+    name: "redis-8.0",
+    aliases: &["redis-8.2", "redis-8.4"],
+    summary: "as redis-7.4: no CLIENT CAPA, no redirects",
+    source: "assumed to follow Redis 7.4.7; not measured",
+    base: BaseVersion::Redis8_0,
+    ..REDIS_7_4
+};
+
+pub(super) const REDIS_8_6: Behaviour = Behaviour {
+    name: "redis-8.6",
+    aliases: &[],
+    summary: "as redis-8.0, with RDB version 13; in a cluster role changes are broadcast at once",
+    source: "compared with Redis 8.6.2",
+    base: BaseVersion::Redis8_6,
+    cluster: ClusterRules::REDIS_8_6,
+    ..REDIS_8_0
+};
+
+pub(super) const REDIS_8_8: Behaviour = Behaviour {
+    name: "redis-8.8",
+    summary: "as redis-8.6, with RDB version 14",
+    source: "compared with Redis 8.8.0",
+    base: BaseVersion::Redis8_8,
+    ..REDIS_8_6
+};
+
 /// The named behaviours: the versions, and the combinations that were proposed or merged as a unit.
 /// [`Behaviour::find`] also resolves every other combination.
 pub static BEHAVIOURS: &[Behaviour] = &[
@@ -424,6 +471,10 @@ pub static BEHAVIOURS: &[Behaviour] = &[
     V9_0,
     V9_1,
     V9_2,
+    REDIS_7_4,
+    REDIS_8_0,
+    REDIS_8_6,
+    REDIS_8_8,
     Behaviour {
         name: "state-check",
         aliases: &["8.0.0-rc1+state-check"],
@@ -503,6 +554,7 @@ impl Behaviour {
             Remedy::SlotsToldAtOnce => self.cluster.slots_told_at_once = true,
             Remedy::FailoverAfterSlots => self.cluster.failover_after_slots = true,
             Remedy::StandsWhenSynced => self.cluster.stands_when_synced = true,
+            Remedy::ExpireDownReports => self.stale_down_reports = false,
         }
         self
     }

@@ -93,9 +93,12 @@ impl Binaries for UnavailableBinaries {
 }
 
 fn nearest_model(build: &ServerBuild) -> Option<&'static Behaviour> {
-    // Valkey forked from Redis 7.2. Later Redis versions share only their numbers with Valkey's.
-    let after_fork = build.product == "redis" && !build.version.starts_with("6.");
-    Behaviour::of_server(if after_fork { "7.2.7" } else { &build.version })
+    if build.product != "redis" {
+        return Behaviour::of_server(&build.version);
+    }
+    // Every Redis that can run and is not modelled is newer than those that are.
+    let newest = || Behaviour::of_server(BaseVersion::Redis8_8.name());
+    Behaviour::of_server(&format!("redis-{}", build.version)).or_else(newest)
 }
 
 impl Behaviour {

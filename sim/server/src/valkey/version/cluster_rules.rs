@@ -100,8 +100,8 @@ pub struct ClusterRules {
     /// The best-ranked replica asks for votes at once if all other replicas know of the FAIL. It
     /// also gets votes from primaries that do not know yet (PR 2227).
     pub best_replica_at_once: bool,
-    /// A replica keeps its primary-failed flag after it changes primary, so a later election
-    /// appears to be agreed (until PR 4533).
+    /// A replica keeps its primary-failed flag after it changes primary, and after its primary
+    /// recovers, so a later election appears to be agreed (until PR 4533).
     pub stale_fail_flag: bool,
     /// A replica resets its election when another node has the same or a later epoch (PR 1339).
     pub reset_by_foreign_epoch: bool,
@@ -179,6 +179,19 @@ pub struct ClusterRules {
     /// A node that joins another shard stands for election only after it has synced
     /// ([`Remedy::StandsWhenSynced`](super::Remedy::StandsWhenSynced)).
     pub stands_when_synced: bool,
+    /// Replicas with equal offsets are ranked by node ID, and an election moves forward when its
+    /// rank improves (PR 762). Before, it was only ever delayed.
+    pub ranks_by_id: bool,
+    /// A node that gets a new primary forgets its last election (PR 782). Before, it started no
+    /// other for four node timeouts.
+    pub new_primary_resets_election: bool,
+    /// `cluster-replica-no-failover` accepts `if-empty` (PR 4425).
+    pub no_failover_if_empty: bool,
+    /// Published messages cross the bus without the sender's epochs and offset (PR 654).
+    pub light_publish_header: bool,
+    /// A node that joins another shard unsubscribes the clients of its old shard's channels (redis
+    /// issue 12558).
+    pub unsubscribes_on_leaving_shard: bool,
 }
 
 impl ClusterRules {
@@ -192,7 +205,25 @@ impl ClusterRules {
     /// Up to 7.2.
     pub(crate) const V7_2: ClusterRules = ClusterRules {
         slots_outlive_role: false,
+        ranks_by_id: false,
+        new_primary_resets_election: false,
+        light_publish_header: false,
+        unsubscribes_on_leaving_shard: false,
         ..ClusterRules::V8_0_RC1
+    };
+
+    /// Redis 7.4 to 8.4 (`clusterProcessPacket`, Redis 7.4.1, cluster_legacy.c:2973).
+    pub(crate) const REDIS_7_4: ClusterRules = ClusterRules {
+        slots_outlive_role: true,
+        slots_by_old_primary: true,
+        unsubscribes_on_leaving_shard: true,
+        ..ClusterRules::V7_2
+    };
+
+    /// Redis 8.6 and later (measured with 8.6.2 and 8.8.0).
+    pub(crate) const REDIS_8_6: ClusterRules = ClusterRules {
+        news: BroadcastPolicy::AtOnce,
+        ..ClusterRules::REDIS_7_4
     };
 
     /// 8.0.0-rc1.
@@ -239,6 +270,11 @@ impl ClusterRules {
         slots_told_at_once: false,
         failover_after_slots: false,
         stands_when_synced: false,
+        ranks_by_id: true,
+        new_primary_resets_election: true,
+        no_failover_if_empty: false,
+        light_publish_header: true,
+        unsubscribes_on_leaving_shard: true,
     };
 
     /// 8.0.5 and later.
@@ -305,6 +341,7 @@ impl ClusterRules {
         refusal_is_told: true,
         renewed_despite_data: true,
         keyless_redirect: true,
+        no_failover_if_empty: true,
         ..ClusterRules::V9_1
     };
 }

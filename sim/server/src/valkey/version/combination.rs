@@ -40,8 +40,18 @@ pub enum CombinationError {
 /// Returns the remedy that `base` already includes for `axis`.
 const fn built_in(base: BaseVersion, axis: RemedyTargetRule) -> Option<Remedy> {
     match (base, axis) {
+        (_, RemedyTargetRule::DownReports) if !base.behaviour().stale_down_reports => {
+            Some(Remedy::ExpireDownReports)
+        }
         (
-            BaseVersion::V6_2_7 | BaseVersion::V6_2 | BaseVersion::V7_2_7 | BaseVersion::V8_0_0Rc1,
+            BaseVersion::V6_2_7
+            | BaseVersion::V6_2
+            | BaseVersion::V7_2_7
+            | BaseVersion::V8_0_0Rc1
+            | BaseVersion::Redis7_4
+            | BaseVersion::Redis8_0
+            | BaseVersion::Redis8_6
+            | BaseVersion::Redis8_8,
             _,
         ) => None,
         (_, RemedyTargetRule::WhileInProgress) => Some(Remedy::Merged),
@@ -337,7 +347,7 @@ mod tests {
             let found = Behaviour::named(release).map(|found| found.name);
             assert_eq!(found, Some(behaviour), "{release}");
         }
-        for unknown in ["8.4.1", "8", "v=8.0.7", "unstable"] {
+        for unknown in ["8.3.1", "8", "v=8.0.7", "unstable"] {
             assert_eq!(Behaviour::named(unknown), None, "{unknown}");
         }
     }
@@ -400,6 +410,10 @@ mod tests {
                         RemedyTargetRule::LateVotes,
                         with.cluster.late_votes != plain.cluster.late_votes,
                     ),
+                    (
+                        RemedyTargetRule::DownReports,
+                        with.stale_down_reports != plain.stale_down_reports,
+                    ),
                     (RemedyTargetRule::SlotNews, with.cluster.slots_told_at_once),
                     (
                         RemedyTargetRule::FailoverInMigration,
@@ -417,7 +431,7 @@ mod tests {
     fn each_invalid_combination_has_its_own_error() {
         use CombinationError::*;
         let error = |name: &str| Behaviour::find(name).expect_err(name);
-        assert_eq!(error("8.2.1+merged"), Unknown("8.2.1".into()));
+        assert_eq!(error("8.3.1+merged"), Unknown("8.3.1".into()));
         assert_eq!(error("8.0.1+"), UnknownRemedy(String::new()));
         assert_eq!(error("8.0.1+hold"), UnknownRemedy("hold".into()));
         assert_eq!(

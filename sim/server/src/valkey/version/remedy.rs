@@ -96,6 +96,12 @@ pub enum Remedy {
     /// Until then it holds its old shard's data. Every version measures their age from when the
     /// node left its old primary, and so considers them recent.
     StandsWhenSynced,
+    /// Sentinel expires its peers' reports that the primary is down in every tick, as it did before
+    /// PR 2763.
+    ///
+    /// 9.1 keeps them while it considers the primary up. After one outage, a single Sentinel that
+    /// loses the primary therefore counts a quorum.
+    ExpireDownReports,
 }
 
 /// The rule that a remedy changes. A behaviour has at most one remedy on each axis.
@@ -131,6 +137,8 @@ pub enum RemedyTargetRule {
     FailoverInMigration,
     /// The eligibility of a replica that has joined another shard.
     JoiningReplica,
+    /// The lifetime of the reports that make Sentinel's quorum.
+    DownReports,
 }
 
 impl RemedyTargetRule {
@@ -156,6 +164,7 @@ impl RemedyTargetRule {
                 "manual failovers at the end of a slot migration"
             }
             RemedyTargetRule::JoiningReplica => "a replica that has joined another shard",
+            RemedyTargetRule::DownReports => "when Sentinel forgets its peers' reports",
         }
     }
 }
@@ -189,6 +198,7 @@ impl Remedy {
             Remedy::SlotsToldAtOnce => RemedyTargetRule::SlotNews,
             Remedy::FailoverAfterSlots => RemedyTargetRule::FailoverInMigration,
             Remedy::StandsWhenSynced => RemedyTargetRule::JoiningReplica,
+            Remedy::ExpireDownReports => RemedyTargetRule::DownReports,
         }
     }
 
@@ -211,7 +221,8 @@ impl Remedy {
             | Remedy::NoLateVotes
             | Remedy::SlotsToldAtOnce
             | Remedy::FailoverAfterSlots
-            | Remedy::StandsWhenSynced => false,
+            | Remedy::StandsWhenSynced
+            | Remedy::ExpireDownReports => false,
         }
     }
 
@@ -277,6 +288,9 @@ impl Remedy {
             Remedy::StandsWhenSynced => {
                 "a replica that has joined another shard can be elected only after it has synced"
             }
+            Remedy::ExpireDownReports => {
+                "a Sentinel forgets its peers' reports after five seconds, even while the primary is up"
+            }
         }
     }
 
@@ -320,6 +334,7 @@ impl Remedy {
                 "slots that return to their source after a manual failover"
             }
             Remedy::StandsWhenSynced => "the loss of a shard's keys",
+            Remedy::ExpireDownReports => "failovers of a primary that only one Sentinel has lost",
         }
     }
 
@@ -356,6 +371,7 @@ impl Remedy {
             Remedy::SlotsToldAtOnce => "nothing that was measured",
             Remedy::FailoverAfterSlots => "a manual failover that begins up to 0.1 s later",
             Remedy::StandsWhenSynced => "a shard without a primary until an operator acts",
+            Remedy::ExpireDownReports => "nothing that was measured",
         }
     }
 
@@ -389,6 +405,9 @@ impl Remedy {
             Remedy::StandsWhenSynced => {
                 "clusters with cluster-replica-validity-factor 0, and CLUSTER FAILOVER FORCE"
             }
+            Remedy::ExpireDownReports => {
+                "reports about the old primary, which count against the new one for five seconds"
+            }
         }
     }
 
@@ -420,6 +439,7 @@ impl Remedy {
                 "a proposal after issue 2724, open in December 2026"
             }
             Remedy::StandsWhenSynced => "redis PR 15680, merged there in 2026",
+            Remedy::ExpireDownReports => "a proposal: sentinel.c of 9.0, before PR 2763",
         }
     }
 }

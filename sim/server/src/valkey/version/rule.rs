@@ -42,6 +42,7 @@ rules! {
     dual_channel;
     snapshot_reader;
     empty_stream;
+    stale_down_reports;
     redis.pauses_are_apart;
     redis.history_is_kept;
     redis.history_is_loaded;
@@ -88,6 +89,11 @@ rules! {
     cluster.slots_told_at_once;
     cluster.failover_after_slots;
     cluster.stands_when_synced;
+    cluster.ranks_by_id;
+    cluster.new_primary_resets_election;
+    cluster.no_failover_if_empty;
+    cluster.light_publish_header;
+    cluster.unsubscribes_on_leaving_shard;
 }
 
 impl BehaviourRule {

@@ -14,7 +14,9 @@ use super::error::ErrorKind;
 use super::message::WriteId;
 use crate::text::{hint, no_such, quoted};
 use crate::valkey::sentinel_messages::{EVENTS, SentinelQuery};
-use crate::valkey::{Addr, AddressBook, HASH_SLOTS, HashSlot, NodeId, Script, SlotRange};
+use crate::valkey::{
+    Addr, AddressBook, HASH_SLOTS, HashSlot, NodeId, Script, SlotRange, shard_channel,
+};
 
 /// The exclusive upper bound of key and channel numbers.
 pub const KEYS: u32 = 10_000_000;
@@ -49,6 +51,7 @@ const USAGE: &[(&str, &str, &str)] = &[
     ("DEL", "one key", "DEL 5"),
     ("LPUSH", "a key and an element", "LPUSH 5 x"),
     ("PUBLISH", "a channel and a message", "PUBLISH 5 x"),
+    ("SPUBLISH", "a channel and a message", "SPUBLISH 5 x"),
     ("PING", "one argument at most", ""),
     ("INFO", "one section at most", ""),
     ("ROLE", NO_ARGUMENTS, ""),
@@ -153,6 +156,7 @@ impl CommandParser<'_> {
             }
             ("WATCH", [key]) => Command::Watch(self.key(key)?),
             ("PUBLISH", [channel, _]) => Command::Publish(self.key(channel)?),
+            ("SPUBLISH", [channel, _]) => Command::Publish(shard_channel(self.key(channel)?)),
             ("SCAN", ["0"]) => Command::Scan,
             ("KEYS", ["*"]) => Command::Keys,
             ("DBSIZE", []) => Command::DbSize,
@@ -643,8 +647,12 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
             out(&[Keywords(name), Filler(&body), Filler("1"), Key(key)]);
         }
         Command::Subscribe(EVENTS) => out(&[Keywords("PSUBSCRIBE *")]),
-        Command::Subscribe(channel) => out(&[name, Channel(channel)]),
-        Command::Publish(channel) => out(&[name, Channel(channel), Filler("x")]),
+        Command::Subscribe(channel) => out(&[name, command.key().map_or(Channel(channel), Key)]),
+        Command::Publish(channel) => out(&[
+            name,
+            command.key().map_or(Channel(channel), Key),
+            Filler("x"),
+        ]),
         Command::Wait {
             replicas,
             timeout_ms,

@@ -21,6 +21,9 @@ impl Cluster {
     pub(super) fn cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.iteration += 1;
         self.pfail_nodes = 0;
+        // `clusterUpdateMyselfFlags` (8.0.1, config.c:2628), which Valkey calls at `CONFIG SET`.
+        let me = self.me;
+        self.node_mut(me).nofailover = turn.config.cluster_replica_no_failover;
         let mut budget = self.reconnect_budget(turn.config.cluster_node_timeout);
         for peer in self.others() {
             if self.node(peer).health == NodeFailureFlag::PossiblyFailing {

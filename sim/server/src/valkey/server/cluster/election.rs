@@ -62,6 +62,9 @@ impl Cluster {
         if !manual && !self.data_is_recent(turn) {
             return self.cannot_fail_over(CannotFailOver::DataTooOld, turn);
         }
+        if !manual && self.must_wait_for_data(turn) {
+            return self.cannot_fail_over(CannotFailOver::Empty, turn);
+        }
         let age = self.election.at.map(|at| now.0.saturating_sub(at.0));
         if age.is_none_or(|age| age > timeout.times(2).0) {
             if !self.schedule_election(turn) {
@@ -81,6 +84,14 @@ impl Cluster {
         } else if self.election.voted.len() as u32 >= self.votes_to_win(turn) {
             self.election_won(turn);
         }
+    }
+
+    /// Returns whether `cluster-replica-no-failover if-empty` forbids an automatic failover: the
+    /// replica has received nothing from its primary (9.2, as PR 4425 describes it).
+    fn must_wait_for_data(&self, turn: &EventLoopTurn<'_>) -> bool {
+        turn.behaviour.cluster.no_failover_if_empty
+            && turn.config.cluster_replica_no_failover_if_empty
+            && self.server_view.replica_offset == 0
     }
 
     fn votes_to_win(&self, turn: &EventLoopTurn<'_>) -> u32 {
@@ -174,6 +185,10 @@ impl Cluster {
             return;
         };
         let rank = self.rank(turn);
+        if !rules.ranks_by_id && rank.replicas < old.replicas {
+            // `clusterHandleSlaveFailover` (7.2.7, cluster.c:4347) only delays an election.
+            return;
+        }
         let moved = if self.is_best_ranked(rank, rules) {
             at.min(turn.now)
         } else {
@@ -305,8 +320,10 @@ impl Cluster {
         let myself = self.node_mut(me);
         myself.config_epoch = myself.config_epoch.max(epoch);
         self.trace(ClusterEvent::ElectionWon { epoch }, turn);
-        // Since PR 1711 (8.1). Without it, 8.0 merely logs about a finished election.
-        self.election.at = None;
+        if turn.behaviour.cluster.new_primary_resets_election {
+            // Since PR 1711 (8.1). 8.0 resets it when it becomes a replica, to the same effect.
+            self.election.at = None;
+        }
         self.replace_your_primary(turn);
     }
 

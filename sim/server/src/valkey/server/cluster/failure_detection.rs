@@ -123,8 +123,9 @@ impl Cluster {
         if !node.votes() || turn.now.since(node.failed_at) > undo_time {
             node.health = NodeFailureFlag::Reachable;
             if self.myself().replicaof == Some(peer) {
+                // 9.1.2 clears the flag on the primary's entry instead (cluster_legacy.c:2621, 2636).
                 let me = self.me;
-                self.node_mut(me).primary_failed = false;
+                self.node_mut(me).primary_failed &= turn.behaviour.cluster.stale_fail_flag;
             }
             self.trace(ClusterEvent::Reachable { peer }, turn);
             self.todo.update_state = true;

@@ -18,6 +18,7 @@ mod node;
 mod packet;
 mod ping;
 mod process;
+mod pubsub;
 mod rank;
 mod replica_migration;
 mod routing;
@@ -47,8 +48,8 @@ use super::{Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    AddressBook, BusMessage, ClusterEvent, ClusterHealth, HashSlot, LinkState, NodeId, ServerEvent,
-    SlotClaim, SlotRange,
+    AddressBook, BusMessage, ClusterEvent, ClusterHealth, HashSlot, LinkState, MessageId, NodeId,
+    ServerEvent, SlotClaim, SlotRange,
 };
 use rebound_engine::{Duration, Time};
 
@@ -102,6 +103,10 @@ enum ServerAction {
     Unpause,
     /// `delKeysInSlot` of slots that were lost.
     DeleteKeys(Box<SlotSet>),
+    /// `clusterProcessPublishPacket`: deliver a message to this channel's subscribers.
+    Publish(u32, MessageId),
+    /// `removeChannelsInSlot`
+    Unsubscribe(SlotRange),
 }
 
 /// The server's replication state, copied for the cluster logic.
@@ -113,6 +118,8 @@ struct ServerView {
     replica_offset: u64,
     /// The time since the last data from the primary, or `None` if none ever arrived.
     data_age: Option<Duration>,
+    /// A client is subscribed to some channel.
+    has_subscribers: bool,
 }
 
 /// A node's view of the cluster (`clusterState`).
@@ -286,6 +293,10 @@ impl Server {
                 self.unpause(PausePurpose::DuringFailover, turn);
             }
             ServerAction::DeleteKeys(slots) => self.delete_keys_in(&slots, turn.now),
+            ServerAction::Publish(channel, message) => {
+                self.publish(channel, message, turn);
+            }
+            ServerAction::Unsubscribe(slots) => self.unsubscribe_shard_channels(slots, turn),
         }
     }
 
@@ -306,6 +317,7 @@ impl Server {
                 (_, None) => 0,
             },
             data_age: since.map(|since| self.clock.seconds(since, turn.now)),
+            has_subscribers: !self.subscribers.is_empty(),
         }
     }
 

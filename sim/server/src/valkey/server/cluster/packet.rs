@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use super::node::NodeFailureFlag;
 use crate::valkey::slot_set::SlotSet;
-use crate::valkey::{BusKind, BusMessage, NodeId, PacketId, VoteRefusal};
+use crate::valkey::{BusKind, BusMessage, MessageId, NodeId, PacketId, VoteRefusal};
 use rebound_engine::memory;
 
 /// The index of a slot bitmap in [`ClusterBusPackets`].
@@ -36,6 +36,8 @@ pub(super) enum PacketBody {
     Update(NodeId, u64, SlotBitmapId),
     /// The epoch of a vote request, and the reason for refusing it (9.2).
     Refusal(u64, VoteRefusal),
+    /// A channel and its message.
+    Publish(u32, MessageId),
 }
 
 /// A packet: the common header (`clusterBuildMessageHdr`) and a payload.
@@ -172,6 +174,9 @@ impl ClusterBusPackets {
             }
             PacketBody::Fail(about) => sum.add(node(*about)),
             PacketBody::Refusal(epoch, why) => sum.add(*epoch << 8 | *why as u64),
+            PacketBody::Publish(channel, message) => {
+                sum.add(u64::from(*channel) << 32 | u64::from(message.0))
+            }
             PacketBody::Update(about, epoch, slots) => {
                 sum.add(node(*about));
                 sum.add(*epoch);

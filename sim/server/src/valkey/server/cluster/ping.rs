@@ -31,7 +31,8 @@ impl Cluster {
             PacketBody::Nothing
             | PacketBody::Fail(_)
             | PacketBody::Update(..)
-            | PacketBody::Refusal(..) => Box::default(),
+            | PacketBody::Refusal(..)
+            | PacketBody::Publish(..) => Box::default(),
         };
         let myself = self.myself();
         Packet {

@@ -2,7 +2,7 @@
 
 use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{Packet, PacketBody};
-use super::{BusDirection, Cluster};
+use super::{BusDirection, Cluster, ServerAction};
 use crate::valkey::{
     BroadcastPolicy, BusKind, BusMessage, ClusterEvent, EventLoopTurn, NodeId, StalePacketRule,
 };
@@ -27,7 +27,13 @@ impl Cluster {
             self.process_packet_from_unknown(sender, direction, message.kind, &packet, turn);
             return;
         }
-        self.read_header(sender, &packet, turn);
+        if matches!(packet.body, PacketBody::Publish(..))
+            && turn.behaviour.cluster.light_publish_header
+        {
+            self.node_mut(sender).data_received = turn.now;
+        } else {
+            self.read_header(sender, &packet, turn);
+        }
         match (message.kind, &packet.body) {
             (BusKind::Ping | BusKind::Meet, _) => {
                 self.send_ping(sender, direction, BusKind::Pong, turn);
@@ -54,13 +60,21 @@ impl Cluster {
             (BusKind::Update, PacketBody::Update(about, epoch, slots)) => {
                 self.process_update(*about, *epoch, *slots, turn);
             }
+            (BusKind::Publish | BusKind::PublishShard, PacketBody::Publish(channel, message)) => {
+                self.actions.push(ServerAction::Publish(*channel, *message));
+            }
             (
-                BusKind::Fail | BusKind::Update | BusKind::FailoverAuthNack,
+                BusKind::Fail
+                | BusKind::Update
+                | BusKind::FailoverAuthNack
+                | BusKind::Publish
+                | BusKind::PublishShard,
                 PacketBody::Nothing
                 | PacketBody::Gossip(_)
                 | PacketBody::Fail(_)
                 | PacketBody::Update(..)
-                | PacketBody::Refusal(..),
+                | PacketBody::Refusal(..)
+                | PacketBody::Publish(..),
             ) => unreachable!("a packet is of the kind with which it was kept"),
         }
     }
@@ -90,7 +104,9 @@ impl Cluster {
             | BusKind::FailoverAuthAck
             | BusKind::FailoverAuthNack
             | BusKind::Update
-            | BusKind::MfStart => {}
+            | BusKind::MfStart
+            | BusKind::Publish
+            | BusKind::PublishShard => {}
         }
     }
 

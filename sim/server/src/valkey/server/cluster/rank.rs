@@ -87,7 +87,7 @@ impl Cluster {
             return ReplicaRank::BEST;
         }
         ReplicaRank {
-            replicas: self.replica_rank(),
+            replicas: self.replica_rank(&turn.behaviour.cluster),
             primaries: if turn.behaviour.cluster.failed_primary_rank {
                 self.failed_primary_rank(turn)
             } else {
@@ -103,13 +103,15 @@ impl Cluster {
         self.others().filter(sibling)
     }
 
-    /// `clusterGetReplicaRank` counts the siblings with a higher offset, or the same offset and a
-    /// smaller ID (PR 762). Node IDs are random in Valkey, and in scenario order here.
-    fn replica_rank(&self) -> u64 {
-        let mine = (self.server_view.replica_offset, std::cmp::Reverse(self.me));
+    /// `clusterGetReplicaRank` counts the siblings with a higher offset (7.2.7, cluster.c:4103).
+    /// Since PR 762 it also counts those with the same offset and a smaller ID. Node IDs are random
+    /// in Valkey, and in scenario order here.
+    fn replica_rank(&self, rules: &ClusterRules) -> u64 {
+        let offset = self.server_view.replica_offset;
         let better = |other: &NodeId| {
             let node = self.node(*other);
-            !node.nofailover && (node.offset, std::cmp::Reverse(*other)) > mine
+            let wins_tie = rules.ranks_by_id && node.offset == offset && *other < self.me;
+            !node.nofailover && (node.offset > offset || wins_tie)
         };
         self.siblings().filter(better).count() as u64
     }

@@ -66,6 +66,9 @@ impl Server {
     /// `getNodeByQuery` (8.0.1, cluster.c:978) returns the slot's owner, unless the slot is
     /// migrating, the keys span several slots, or the cluster is down. `EXEC` is routed by the keys
     /// and flags of all queued commands.
+    ///
+    /// Any node of the owner's shard serves a shard channel, even while its slot migrates or the
+    /// cluster is down (`cluster-allow-pubsubshard-when-down`, which is on by default).
     fn get_node_by_query(
         &self,
         cluster: &Cluster,
@@ -83,6 +86,7 @@ impl Server {
         } else {
             return CommandRouting::Myself;
         };
+        let sharded = (commands.iter()).any(|(_, command)| command.kind().is_sharded_pubsub());
         let mut found: Option<(HashSlot, NodeId, u32)> = None;
         let (mut migrating, mut importing) = (None, false);
         let mut keys = KeySummary::default();
@@ -106,7 +110,7 @@ impl Server {
                         importing = migrating.is_none() && cluster.importing_from(of).is_some();
                     }
                 }
-                if migrating.is_some() || importing {
+                if (migrating.is_some() || importing) && !sharded {
                     match self.data.get(key) {
                         StoredValue::Absent => keys.missing = true,
                         StoredValue::Text(_)
@@ -122,7 +126,8 @@ impl Server {
         let Some((hash_slot, owner, _)) = found else {
             return CommandRouting::Myself;
         };
-        if cluster.state != ClusterHealth::Ok && !turn.has(InjectedDefect::DownClusterServes) {
+        let serves_when_down = sharded || turn.has(InjectedDefect::DownClusterServes);
+        if cluster.state != ClusterHealth::Ok && !serves_when_down {
             if !turn.config.cluster_allow_reads_when_down {
                 return CommandRouting::Nobody(ErrorKind::ClusterDown);
             }
@@ -148,7 +153,7 @@ impl Server {
             };
         }
         let replica = !cluster.myself().is_primary();
-        let served = client.readonly && !turn.has(InjectedDefect::ReadersRedirected);
+        let served = sharded || (client.readonly && !turn.has(InjectedDefect::ReadersRedirected));
         let reads_here =
             served && !flags.any(Flags::WRITE) && replica && cluster.my_primary() == owner;
         if owner == cluster.me || reads_here {

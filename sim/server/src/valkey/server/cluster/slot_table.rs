@@ -179,6 +179,7 @@ impl Cluster {
             }
         }
         self.owners.set(slots, None);
+        self.unsubscribe_from_slots(slots);
     }
 
     /// `clusterDelNodeSlots`

@@ -229,7 +229,13 @@ impl Cluster {
             primary,
             full_sync: full_sync && !turn.behaviour.cluster.keeps_old_place,
         });
+        let rules = &turn.behaviour.cluster;
+        if rules.unsubscribes_on_leaving_shard {
+            self.unsubscribe_from_other_shards();
+        }
+        if rules.new_primary_resets_election {
+            self.election.at = None;
+        }
         self.reset_manual_failover(turn);
-        self.election.at = None;
     }
 }

@@ -1,0 +1,84 @@
+//! Pub/sub in a cluster: messages on the bus, and the end of subscriptions to shard channels.
+
+use super::packet::PacketBody;
+use super::{BusDirection, Cluster, ServerAction};
+use crate::valkey::{
+    BusKind, Effect, EventLoopTurn, HashSlot, Message, MessageId, Reply, RequestTag, Server,
+    SlotRange, shard_channel_key,
+};
+
+impl Cluster {
+    /// `clusterPropagatePublish` (8.0.1, cluster_legacy.c:4211) sends a message to every node, or
+    /// for a shard channel to the nodes of this shard. A node without a link misses it.
+    fn propagate_publish(
+        &mut self,
+        channel: u32,
+        message: MessageId,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        let sharded = shard_channel_key(channel).is_some();
+        let kind = if sharded {
+            BusKind::PublishShard
+        } else {
+            BusKind::Publish
+        };
+        let packet = self.packet(PacketBody::Publish(channel, message), turn);
+        let message = turn.packets.store(kind, packet);
+        for peer in self.others() {
+            if self.knows(peer) && (!sharded || self.in_my_shard(peer)) {
+                self.send_message(peer, BusDirection::Out, message, turn);
+            }
+        }
+    }
+
+    /// `removeChannelsInSlot`, which `clusterDelSlot` calls at every change of owner, even within a
+    /// shard (8.0.1, cluster_legacy.c:5248).
+    pub(super) fn unsubscribe_from_slots(&mut self, slots: SlotRange) {
+        if self.server_view.has_subscribers {
+            self.actions.push(ServerAction::Unsubscribe(slots));
+        }
+    }
+
+    /// `removeAllNotOwnedShardChannelSubscriptions` (8.0.1, cluster_legacy.c:5457)
+    pub(super) fn unsubscribe_from_other_shards(&mut self) {
+        let primary = Some(self.my_primary());
+        let ranges: Vec<_> = self.owners.within(SlotRange::ALL).collect();
+        for (slots, _) in ranges.into_iter().filter(|(_, owner)| *owner != primary) {
+            self.unsubscribe_from_slots(slots);
+        }
+    }
+}
+
+impl Server {
+    /// Sends a message that a client has published to the other nodes.
+    pub(in crate::valkey::server) fn cluster_propagate_publish(
+        &mut self,
+        channel: u32,
+        message: MessageId,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        self.with_cluster(turn, |cluster, turn| {
+            cluster.propagate_publish(channel, message, turn);
+        });
+    }
+
+    /// `pubsubShardUnsubscribeAllChannelsInSlot` (8.0.1, pubsub.c:332) notifies each subscriber. The
+    /// connections stay open.
+    pub(super) fn unsubscribe_shard_channels(
+        &mut self,
+        slots: SlotRange,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        let Some(cluster) = &self.cluster else { return };
+        let in_slots = |key| slots.contains(HashSlot::of_key(key, cluster.spec.keys_per_tag));
+        let ends = |channel| shard_channel_key(channel).is_some_and(in_slots);
+        for (slot, channel) in self.subscribers.remove_topics(ends) {
+            self.clients[slot.0 as usize].subscriptions -= 1;
+            let message = Message::Reply {
+                tag: RequestTag::PUSHED,
+                reply: Reply::Unsubscribed(channel),
+            };
+            turn.effects.push(Effect::Send(slot, message));
+        }
+    }
+}
