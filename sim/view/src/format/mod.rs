@@ -302,7 +302,7 @@ pub(super) fn closing(how: CloseReason) -> &'static str {
     match how {
         CloseReason::Fin => "closed",
         CloseReason::Reset => "reset",
-        CloseReason::TimedOut => "dead: its retransmissions timed out",
+        CloseReason::TimedOut => "dead: the peer stopped answering",
     }
 }
 
