@@ -104,7 +104,7 @@ fn sentinel_info_has_a_random_phase() {
 fn sentinel_ping_has_a_random_phase() {
     let case = PhaseCase {
         deployment: pair_with_a_sentinel(),
-        action: Some(json!({"pause": {"node": "a", "lasts": "2s"}})),
+        action: Some(json!({"pause": {"node": "a", "lasts": "1560ms"}})),
         within: 1_560,
         matches: |event| {
             matches!(
@@ -168,8 +168,8 @@ fn the_ping_to_replicas_has_a_random_phase() {
 fn cluster_pings_have_a_random_phase() {
     let case = PhaseCase {
         deployment: json!({"cluster": {}, "config": {"cluster-node-timeout": "1s"}, "nodes": [{"name": "a"}, {"name": "b"}]}),
-        action: Some(json!({"pause": {"node": "a", "lasts": "2s"}})),
-        within: 1_280,
+        action: Some(json!({"pause": {"node": "a", "lasts": "1250ms"}})),
+        within: 1_250,
         matches: |event| {
             matches!(
                 event,

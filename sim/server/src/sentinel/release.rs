@@ -116,6 +116,8 @@ impl SentinelRelease {
 
 #[cfg(test)]
 mod tests {
+    use serde::de::value::{Error, StrDeserializer};
+
     use super::*;
 
     #[test]
@@ -132,7 +134,7 @@ mod tests {
             ("unstable", SentinelRelease::V9_0),
         ] {
             assert_eq!(SentinelRelease::of_server(version), release, "{version}");
-            let named = serde_json::from_value(release.name().into());
+            let named = SentinelRelease::deserialize(StrDeserializer::<Error>::new(release.name()));
             assert_eq!(named.ok(), Some(release));
         }
     }
