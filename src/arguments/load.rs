@@ -72,7 +72,7 @@ pub fn check_runnable(plan: &Plan, behaviour: &Behaviour) -> Result<(), Failure>
     }
     match plan.needs_real_servers() {
         Some(place) if behaviour.binaries().is_none() => Err(Failure::usage(format!(
-            "{}: {place}: the model has no logs, files or wall clock; run this scenario with --server PATH",
+            "{}: {place}: the model has no logs, files, wall clock or raw commands; run this scenario with --server PATH",
             plan.path
         ))),
         Some(_) | None => Ok(()),

@@ -173,6 +173,7 @@ fn scripted_steps(action: &TimelineAction) -> Option<Vec<ScriptedStep>> {
         TimelineAction::Restart(node) => Some(vec![ScriptedStep::Restart(*node)]),
         TimelineAction::Point(..)
         | TimelineAction::JumpClock(..)
+        | TimelineAction::Send(..)
         | TimelineAction::Sentinel(..)
         | TimelineAction::Paths(..)
         | TimelineAction::Reset(_)

@@ -142,7 +142,7 @@ fn trigger(servers: &RandomServers, draw: &mut Draw) -> Value {
 /// Returns the name of the field that holds the duration of `action`, if it has one.
 fn duration_field(action: &Value) -> Option<&'static str> {
     match action.as_object()?.keys().next()?.as_str() {
-        "command" | "sentinel" | "reset" => None,
+        "command" | "sentinel" | "reset" | "jump_clock" => None,
         "crash" => Some("restart_after"),
         _ => Some("lasts"),
     }

@@ -48,14 +48,14 @@ impl Resp {
         }
     }
 
-    fn items(&self) -> Option<&[Resp]> {
+    pub(crate) fn items(&self) -> Option<&[Resp]> {
         let Resp::Array(items) = self else {
             return None;
         };
         Some(items)
     }
 
-    fn to_u16(&self) -> Option<u16> {
+    pub(crate) fn to_u16(&self) -> Option<u16> {
         let Resp::Int(number) = self else {
             return None;
         };

@@ -40,6 +40,7 @@
 //! |---|---|---|
 //! | [`world`] | this one | The [`ScenarioRunner`], which connects servers, clients, network and faults |
 //! | [`check`] | this one | The safety and liveness checks |
+//! | [`inspection`] | this one | The state of nodes that checks need and the trace lacks |
 //! | [`trace`] | this one | Trace events, their hash, and the sinks that receive them |
 //! | [`real`] | this one | The interface for running real server processes instead of the model |
 //! | [`valkey`], [`sentinel`], [`text`] | `rebound-server` | The server and Sentinel state machines |
@@ -50,6 +51,7 @@
 
 pub mod check;
 mod compat;
+pub mod inspection;
 pub mod real;
 pub mod trace;
 pub mod world;

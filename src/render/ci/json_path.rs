@@ -72,6 +72,7 @@ fn fault(action: &TimelineAction) -> Option<(FaultKind, Option<NodeId>)> {
         TimelineAction::Operator(..)
         | TimelineAction::Point(..)
         | TimelineAction::Sentinel(..)
+        | TimelineAction::Send(..)
         | TimelineAction::JumpClock(..) => None,
     }
 }

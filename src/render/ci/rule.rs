@@ -100,6 +100,12 @@ impl CiRule {
                     "A Sentinel replaced a primary that no quorum considered down."
                 }
                 CheckId::ServerCrash => "A real server crashed or failed an assertion.",
+                CheckId::DivergedReplica => "A replica had other data than its primary.",
+                CheckId::OverstatedWait => "WAIT counted more replicas than had the write.",
+                CheckId::InconsistentSlots => {
+                    "The nodes of a cluster disagreed on a slot's owner, or did not report it."
+                }
+                CheckId::MissingRedirect => "A cluster replica answered READONLY instead of MOVED.",
                 CheckId::BudgetExceeded => "A run was stopped before its end.",
             },
             CiRule::Regression => "A regression seed does not give its recorded result.",

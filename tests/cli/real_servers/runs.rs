@@ -195,6 +195,20 @@ fn a_log_line_triggers_a_step_at_its_own_instant() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn a_write_that_is_not_replicated_makes_the_replica_diverge() {
+    let workspace = Workspace::new();
+    for (replication, expected) in [("REPL_ALL", &[][..]), ("REPL_NONE", &["diverged-replica"])] {
+        let script = format!("redis.set_repl(redis.{replication}) redis.call('SADD', 'k', 1)");
+        let run = json!(["SELECT 2", "HSET h a 1 b 2", ["EVAL", script, "0"]]);
+        let send = json!({"at": "1s", "do": {"send": {"node": "old", "run": run}}});
+        pair(&workspace, json!({"clients": [], "timeline": [send]}));
+        let report = workspace.json("run s.json", &server("9.1.0"));
+        assert_eq!(findings(&report), expected, "{report}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn a_clock_jump_tilts_a_sentinel() {
     let workspace = Workspace::new();
     let jump = json!({"at": "1s", "do": {"jump_clock": {"node": "sentinel/1", "back": "5s"}}});

@@ -64,6 +64,7 @@ fn action_kinds(action: &TimelineAction) -> Vec<&'static str> {
             return commands.iter().map(command_kind).collect();
         }
         TimelineAction::JumpClock(..) => "a clock jump",
+        TimelineAction::Send(..) => "a raw command",
         TimelineAction::Point(..) | TimelineAction::Restart(_) => return Vec::new(),
         TimelineAction::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
         TimelineAction::Sentinel(..) => "a fault of a Sentinel",

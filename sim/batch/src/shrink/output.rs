@@ -100,7 +100,7 @@ pub(crate) fn describe_step(item: &Value) -> String {
     };
     let field = |name: &str| fields.get(name).map(text);
     let what = match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
-        ("command", Some(run)) => {
+        ("command" | "send", Some(run)) => {
             let commands: Vec<String> = run.iter().map(text).collect();
             let node = field("node").unwrap_or_default();
             format!("the operator runs {} on {node}", commands.join(", "))

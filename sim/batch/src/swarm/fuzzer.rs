@@ -75,7 +75,10 @@ impl Fuzzer {
             plan: Arc::clone(plan),
             behaviour,
             guide,
-            swarm: FaultInjector::new(plan, budget),
+            swarm: match behaviour.binaries() {
+                Some(_) => FaultInjector::for_real_servers(plan, budget),
+                None => FaultInjector::new(plan, budget),
+            },
             seeds,
             done: 0,
             coverage: Coverage::default(),
@@ -137,7 +140,9 @@ impl Fuzzer {
         let executed = catch_run_panic(&plan, self.behaviour, trial.seed, || {
             let mut runner = ScenarioRunner::new(Arc::clone(&plan), self.behaviour);
             let mut sink = CoverageSink::new(&plan);
-            let report = runner.run(trial.seed, &mut sink);
+            let mut report = runner.run(trial.seed, &mut sink);
+            // A sweep sums steps by index, and each run has other injected steps at these indices.
+            report.steps.truncate(self.plan.timeline.len());
             let mut tally = SweepTally::default();
             tally.add_groups(runner.groups());
             ExecutedFaultTrial {

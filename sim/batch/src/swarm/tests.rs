@@ -82,3 +82,14 @@ fn a_search_ends_when_nothing_is_new() {
     assert!(seeds < 50_000, "{seeds}");
     assert_eq!(found.report.coverage.seeds_without_new, 15);
 }
+
+#[test]
+fn only_the_scenarios_own_steps_are_summed() {
+    let options = options("0..8", FaultSearchStrategy::Nothing);
+    let steps = swarm(&options, &mut ())
+        .expect("a search")
+        .report
+        .sweep
+        .steps;
+    assert_eq!(steps.len(), options.plan.timeline.len());
+}

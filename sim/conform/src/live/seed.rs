@@ -78,6 +78,7 @@ fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
         | TimelineAction::Reset(_)
         | TimelineAction::Crash(_, None)
         | TimelineAction::JumpClock(..)
+        | TimelineAction::Send(..)
         | TimelineAction::Restart(_)) => other,
     }
 }

@@ -181,6 +181,7 @@ impl LiveTimeline {
             | TimelineAction::Point(..)
             | TimelineAction::Slow(..)
             | TimelineAction::HostDown(..)
+            | TimelineAction::Send(..)
             | TimelineAction::JumpClock(..) => {
                 context.fail("the timeline has a step that cannot run on real servers".to_owned());
             }

@@ -43,6 +43,10 @@ pub const fn check_live_support(check: CheckId) -> Result<(), &'static str> {
         CheckId::LostMessage => Err("needs each message's path through the servers"),
         CheckId::OrphanedReplica => Err("needs a run that outlasts a full resync"),
         CheckId::FalseQuorum => Err("needs the instants at which each Sentinel marks a node down"),
+        CheckId::DivergedReplica | CheckId::OverstatedWait | CheckId::InconsistentSlots => {
+            Err("needs the state of several servers at one instant")
+        }
+        CheckId::MissingRedirect => Err("needs the node and the keys of each refused command"),
         CheckId::ServerCrash => Err("the model has no crashes to compare with"),
         CheckId::BudgetExceeded => Err("it concerns only the model's budget"),
     }

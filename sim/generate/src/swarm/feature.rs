@@ -46,6 +46,10 @@ pub enum SwarmFaultKind {
     SentinelFailover,
     /// `SENTINEL RESET`.
     SentinelReset,
+    /// A real server is killed just before or after it writes a file, and restarts.
+    KillAtWrite,
+    /// The wall clock of a real server jumps.
+    ClockJump,
 }
 
 impl SwarmFaultKind {
@@ -77,6 +81,8 @@ impl SwarmFaultKind {
             SwarmFaultKind::SentinelFault => "sentinel-fault",
             SwarmFaultKind::SentinelFailover => "sentinel-failover",
             SwarmFaultKind::SentinelReset => "sentinel-reset",
+            SwarmFaultKind::KillAtWrite => "kill-at-write",
+            SwarmFaultKind::ClockJump => "clock-jump",
         }
     }
 
@@ -92,13 +98,21 @@ impl SwarmFaultKind {
         )
     }
 
+    /// Returns whether the model cannot run the feature.
+    pub(super) const fn needs_real_servers(self) -> bool {
+        matches!(
+            self,
+            SwarmFaultKind::KillAtWrite | SwarmFaultKind::ClockJump
+        )
+    }
+
     /// Returns the deadline for starting, in nanoseconds: the healing phase for faults, and the end
     /// of the load for the rest.
     pub(super) fn end(self, plan: &Plan) -> u64 {
         let is_fault = matches!(
             self,
             SwarmFaultKind::Fault(_) | SwarmFaultKind::Partition | SwarmFaultKind::SentinelFault
-        );
+        ) || self.needs_real_servers();
         if is_fault {
             plan.limits.heal_at.nanos()
         } else {
@@ -114,6 +128,8 @@ impl SwarmFaultKind {
             | SwarmFaultKind::ClientPause
             | SwarmFaultKind::ClientKill
             | SwarmFaultKind::ConfigSet
+            | SwarmFaultKind::KillAtWrite
+            | SwarmFaultKind::ClockJump
             | SwarmFaultKind::Shutdown => true,
             SwarmFaultKind::Newcomers => !plan.groups.is_empty(),
             SwarmFaultKind::Partition | SwarmFaultKind::Failover | SwarmFaultKind::Force => several,

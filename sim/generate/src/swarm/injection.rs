@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::SwarmFaultKind;
 use super::start::{InjectionStart, format_duration};
@@ -28,6 +28,8 @@ pub(super) struct InjectedAction {
     pub(super) what: Value,
     /// The duration in nanoseconds, unless the action is instantaneous.
     pub(super) lasts: Option<u64>,
+    /// A trigger for which the action waits from the injection's start on.
+    pub(super) when: Option<Value>,
 }
 
 impl InjectedAction {
@@ -37,11 +39,17 @@ impl InjectedAction {
             later: 0,
             what,
             lasts: None,
+            when: None,
         }
     }
 
     pub(super) fn after(self, later: u64) -> InjectedAction {
         InjectedAction { later, ..self }
+    }
+
+    pub(super) fn on(self, trigger: Value) -> InjectedAction {
+        let when = Some(trigger);
+        InjectedAction { when, ..self }
     }
 
     pub(super) fn lasting(self, nanos: u64) -> InjectedAction {
@@ -53,6 +61,10 @@ impl InjectedAction {
 /// The approximate time that a client needs to connect and complete its handshake, in nanoseconds.
 const CONNECTING: u64 = 1_000_000;
 
+/// An action's own trigger is armed this many nanoseconds early, because a server saves a change
+/// of state before Rebound sees it.
+const TRIGGER_LEAD: u64 = 1_000_000;
+
 impl FaultInjection {
     /// Returns whether the injection is expected to have started by `time`.
     pub fn begins_by(&self, time: Time) -> bool {
@@ -62,7 +74,16 @@ impl FaultInjection {
     /// Returns the timeline items. All start before `end`.
     pub(super) fn items(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
-            let (mut item, at) = self.moment.item(step.later, end);
+            let (mut item, at) = match &step.when {
+                None => self.moment.item(step.later, end),
+                Some(when) => {
+                    let from = self.moment.at.saturating_sub(TRIGGER_LEAD).min(end - 1);
+                    (
+                        json!({"when": when, "not_before": format_duration(from)}),
+                        None,
+                    )
+                }
+            };
             item["do"] = step.what.clone();
             item["may_fail"] = Value::Bool(true);
             if let Some(lasts) = step.lasts {

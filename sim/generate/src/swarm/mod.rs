@@ -48,6 +48,7 @@ pub struct FaultInjector {
     steps: Vec<u64>,
     features: Vec<SwarmFaultKind>,
     budget: usize,
+    real_servers: bool,
 }
 
 /// The maximum length of a timeline.
@@ -68,14 +69,26 @@ impl FaultInjector {
             plan: Arc::clone(plan),
             written,
             steps: steps.collect(),
-            features: SwarmFaultKind::all().filter(|one| one.fits(plan)).collect(),
+            features: SwarmFaultKind::all()
+                .filter(|one| one.fits(plan) && !one.needs_real_servers())
+                .collect(),
             budget: budget as usize,
+            real_servers: false,
         };
         if !swarm.has_room_for_newcomers() {
             swarm
                 .features
                 .retain(|one| *one != SwarmFaultKind::Newcomers);
         }
+        swarm
+    }
+
+    /// Like [`new`](Self::new), with the injections that only real servers can run.
+    pub fn for_real_servers(plan: &Arc<Plan>, budget: u32) -> FaultInjector {
+        let mut swarm = FaultInjector::new(plan, budget);
+        let more = SwarmFaultKind::all().filter(|one| one.fits(plan) && one.needs_real_servers());
+        swarm.features.extend(more);
+        swarm.real_servers = true;
         swarm
     }
 
@@ -205,6 +218,7 @@ impl FaultInjector {
             scene,
             node,
             other,
+            real_servers: self.real_servers,
         };
         FaultInjection {
             feature,

@@ -1,7 +1,7 @@
 //! The actions that make up an injection of each feature.
 
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{AddressBook, HashSlot, NodeId};
+use rebound_sim::valkey::{AddressBook, HASH_SLOTS, HashSlot, NodeId, Persistence};
 use serde_json::{Value, json};
 
 use super::injection::InjectedAction;
@@ -12,6 +12,9 @@ use crate::draw::Draw;
 
 /// The maximum number of clients in one injection.
 pub(super) const NEWCOMERS: usize = 6;
+
+/// An hour in nanoseconds.
+const HOUR: u64 = 3_600_000_000_000;
 
 /// Settings that affect failovers, or the clients that are served during one.
 const SETTINGS: [&str; 7] = [
@@ -32,6 +35,7 @@ pub(super) struct InjectionSite<'a> {
     pub(super) node: NodeId,
     /// Its counterpart.
     pub(super) other: NodeId,
+    pub(super) real_servers: bool,
 }
 
 impl InjectionSite<'_> {
@@ -89,7 +93,50 @@ impl InjectionSite<'_> {
             SwarmFaultKind::SentinelReset => {
                 vec![commands(&self.sentinel(draw), &["SENTINEL RESET *"])]
             }
+            SwarmFaultKind::KillAtWrite => vec![self.kill_at_write(draw)],
+            SwarmFaultKind::ClockJump => {
+                let process = self.some_sentinel(draw);
+                let process = process.as_deref().unwrap_or(self.name(self.node));
+                let direction = draw.one_of(&["forward", "back"]);
+                // An hour outlasts every timeout, as when a clock is set to the wrong zone.
+                let by = if draw.once_in(4) {
+                    HOUR
+                } else {
+                    self.length(draw)
+                };
+                let jump = json!({"node": process, direction: format_duration(by)});
+                vec![InjectedAction::new(json!({"jump_clock": jump}))]
+            }
         }
+    }
+
+    /// Returns a Sentinel half of the time, if there are any.
+    fn some_sentinel(&self, draw: &mut Draw) -> Option<String> {
+        (self.plan.sentinel.is_some() && draw.once_in(2)).then(|| self.sentinel(draw))
+    }
+
+    /// Kills a process at its next write to one of its files.
+    fn kill_at_write(&self, draw: &mut Draw) -> InjectedAction {
+        let (process, file) = match self.some_sentinel(draw) {
+            Some(sentinel) => (sentinel, ".conf"),
+            None => {
+                let mut files = vec![".rdb"];
+                if self.plan.nodes[usize::from(self.node.0)].config.persistence
+                    == Persistence::Everything
+                {
+                    files.push(".aof");
+                }
+                // Elections and `CONFIG REWRITE` depend on these files, so they get most kills.
+                if self.plan.cluster.is_some() || self.plan.sentinel.is_some() {
+                    files.extend([".conf"; 3]);
+                }
+                (self.name(self.node).to_owned(), draw.one_of(&files))
+            }
+        };
+        let side = draw.one_of(&["writes", "wrote"]);
+        InjectedAction::new(json!({"crash": {"node": process}}))
+            .on(json!({"node": process, side: file}))
+            .lasting(long_duration(draw))
     }
 
     fn name(&self, node: NodeId) -> &str {
@@ -260,7 +307,11 @@ impl InjectionSite<'_> {
         };
         let keys = self.plan.groups.iter().map(|group| group.workload.keys);
         let key = draw.between(1, keys.min().unwrap_or(1).into()) - 1;
-        let slot = HashSlot::of_key(key as u32, cluster.keys_per_tag);
+        let mut slot = HashSlot::of_key(key as u32, cluster.keys_per_tag);
+        // A real server does not give away a slot that has keys, and a random slot rarely has any.
+        if self.real_servers && !draw.once_in(3) {
+            slot = HashSlot(draw.between(0, u64::from(HASH_SLOTS) - 1) as u16);
+        }
         let had_it = |node: &NodeId| {
             let mut ranges = cluster.slots[usize::from(node.0)].iter();
             ranges.any(|(first, last)| (*first..=*last).contains(&slot))

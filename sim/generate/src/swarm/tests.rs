@@ -41,7 +41,7 @@ fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
 fn injections_keep_the_scenario_valid() {
     let mut features = BTreeSet::new();
     for (seed, own) in (0..).zip(plans()) {
-        let swarm = FaultInjector::new(&own, 4);
+        let swarm = FaultInjector::for_real_servers(&own, 4);
         let draw = &mut Draw::of(seed, "test");
         for aim in AIMS {
             plan(&swarm.scenario(&swarm.blind(aim, draw)));
@@ -122,4 +122,19 @@ fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
     };
     assert!(may_come(&own));
     assert!(!may_come(&pair(100_000)));
+}
+
+#[test]
+fn only_real_servers_get_kills_at_writes_and_clock_jumps() {
+    let own = pair(1);
+    let (model, real) = (
+        FaultInjector::new(&own, 1),
+        FaultInjector::for_real_servers(&own, 1),
+    );
+    for feature in [SwarmFaultKind::KillAtWrite, SwarmFaultKind::ClockJump] {
+        assert!(!model.features().contains(&feature) && real.features().contains(&feature));
+        let scene = StableRoleInterval::opening(&own);
+        let scenario = with(&own, feature, &scene);
+        assert!(plan(&scenario).needs_real_servers().is_some(), "{scenario}");
+    }
 }

@@ -26,6 +26,7 @@ use super::final_state::IssuedWrites;
 use super::ledger::WriteLedger;
 use super::links::PeerLink;
 use super::monitor::{NodeMonitor, ReplicationAndShardIds};
+use super::operator::{CommandOrigin, OperatorCommand, ProbedWait};
 use super::server::{HostedServer, owner};
 use super::{addresses, config, warm_up};
 use crate::DebuggerBreakpoint;
@@ -53,6 +54,7 @@ pub(super) struct RealServerDeployment {
     pub(super) ids: ReplicationAndShardIds,
     pub(super) ledger: WriteLedger,
     pub(super) writes: IssuedWrites,
+    pub(super) waits: Vec<ProbedWait>,
     /// The number of the last message that a client has published.
     pub(super) messages: u32,
     pub(super) stream: StreamId,
@@ -91,6 +93,7 @@ impl RealServerDeployment {
             ids: ReplicationAndShardIds::default(),
             ledger: WriteLedger::default(),
             writes: IssuedWrites::default(),
+            waits: Vec::new(),
             messages: 0,
             stream: chooser.stream("servers"),
             epoch: EPOCH,
@@ -195,9 +198,11 @@ impl RealServerDeployment {
         self.redial(index, context.effects);
     }
 
-    fn operate(&mut self, index: usize, words: &[impl AsRef<str>], kind: CommandKind) {
+    fn operate(&mut self, index: usize, words: &[impl AsRef<str>], origin: CommandOrigin) {
         if let Some(process) = &mut self.servers[index].process {
-            process.operator.send(words, kind);
+            process
+                .operator
+                .send(words, OperatorCommand::new(words, origin));
             process.operator.flush(&mut process.machine.files);
         }
     }
@@ -288,6 +293,7 @@ impl RealServerProcesses for RealServerDeployment {
         self.servers.iter_mut().for_each(HostedServer::reset);
         self.links.clear();
         self.clients.clear();
+        self.waits.clear();
         self.ids = ReplicationAndShardIds::new(&self.plan);
         self.ledger = WriteLedger::new(
             self.plan.nodes.len(),
@@ -351,7 +357,16 @@ impl RealServerProcesses for RealServerDeployment {
                 let words = request(command, self.plan.cluster.as_ref(), |addr| {
                     addresses::endpoint(&self.plan, addr)
                 });
-                self.operate(index, &words.unwrap_or_default(), command.kind());
+                self.operate(
+                    index,
+                    &words.unwrap_or_default(),
+                    CommandOrigin::Modelled(command.kind()),
+                );
+            }
+            Input::RawCommand(command) => {
+                let words = self.plan.real.commands[command as usize]
+                    .words(|node| self.servers[usize::from(node.0)].address.ip().to_string());
+                self.operate(index, &words, CommandOrigin::Raw(command));
             }
             Input::SentinelCommand(command) => {
                 let words: &[&str] = match command {
@@ -363,7 +378,7 @@ impl RealServerProcesses for RealServerDeployment {
                     }
                     SentinelCommand::Reset => &["SENTINEL", "RESET", MONITORED],
                 };
-                self.operate(index, words, CommandKind::Sentinel);
+                self.operate(index, words, CommandOrigin::Modelled(CommandKind::Sentinel));
             }
             Input::Connected(socket) => {
                 let socket = FileId(socket.0);
@@ -474,7 +489,8 @@ impl RealServerProcesses for RealServerDeployment {
 
     fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError> {
         self.stop_if_due(context.now);
-        let finals = self.inspect(context)?;
+        let mut finals = self.inspect(context)?;
+        self.inspect_for_checks(&mut finals, context)?;
         self.end()?;
         Ok(finals)
     }

@@ -11,7 +11,7 @@ use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{CommandKind, NodeId, ReplOp, WriteId};
 
 use super::deployment::RealServerDeployment;
-use super::server::StatusQueryKind;
+use super::keyspace::{Query, query};
 use crate::reply::{Resp, write_of};
 
 #[derive(Copy, Clone, Debug, Default)]
@@ -81,6 +81,7 @@ impl RealServerDeployment {
             CommandKind::Set,
         ];
         let readable = self.plan.checks.lost_write.enabled
+            && self.plan.real.commands.is_empty()
             && !(self.plan.operators_commands()).any(|command| removes.contains(&command.kind()));
         let keys: BTreeSet<u32> = (self.writes.keys.iter())
             .filter_map(|(key, only_set)| (readable && *only_set).then_some(*key))
@@ -95,24 +96,11 @@ impl RealServerDeployment {
             };
             are_primaries.push(process.monitor.is_primary());
             process.status_is_stale = true;
-            process.replies.clear();
-            for number in keys.iter().filter(|_| process.monitor.is_primary()) {
-                let name = key(*number, self.plan.cluster.as_ref());
-                process
-                    .observer
-                    .send(&["GET", &name], StatusQueryKind::Other);
-            }
+            let reads: Vec<Query> = (keys.iter().filter(|_| process.monitor.is_primary()))
+                .map(|number| query(&["GET", &key(*number, self.plan.cluster.as_ref())]))
+                .collect();
             // A paused server does not answer, and then nothing is known to be lost.
-            for _ in 0..keys.len() / 100 + 10 {
-                self.run_turn(index, context)?;
-                if (self.servers[index].process.as_ref())
-                    .is_none_or(|process| process.observer.is_idle())
-                {
-                    break;
-                }
-            }
-            let replies = (self.servers[index].process.iter_mut())
-                .flat_map(|process| process.replies.drain(..));
+            let replies = self.ask(index, &reads, context)?.unwrap_or_default();
             for (key, reply) in keys
                 .iter()
                 .zip(replies)

@@ -10,7 +10,7 @@ use rebound_engine::{Duration, RandomChooser, StreamId, StreamName};
 use rebound_sim::real::ServerError;
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{CommandKind, Config, Persistence};
+use rebound_sim::valkey::{Config, Persistence};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::addresses;
@@ -20,6 +20,7 @@ use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
 use super::log::LogLine;
 use super::monitor::NodeMonitor;
+use super::operator::{OperatorCommand, OperatorSession};
 use crate::kernel::{EmulatedMachine, FileId, KernelError, MachineBootOptions, OpenFileTable};
 use crate::reply::Resp;
 
@@ -38,6 +39,10 @@ pub(super) enum StatusQueryKind {
     Offset,
     /// A part of the status. The last part completes it.
     Status { last: bool },
+    /// `GET` of the key that the `WAIT` with this index covers.
+    WaitProbe(usize),
+    /// A command whose reply is of no interest.
+    Ignored,
     /// Any other command, whose reply goes to [`HostedProcess::replies`].
     Other,
 }
@@ -54,7 +59,8 @@ pub(super) struct ServerRandomStreams {
 pub(super) struct HostedProcess {
     pub(super) machine: EmulatedMachine,
     pub(super) observer: AdminConnection<StatusQueryKind>,
-    pub(super) operator: AdminConnection<CommandKind>,
+    pub(super) operator: AdminConnection<OperatorCommand>,
+    pub(super) session: OperatorSession,
     pub(super) monitor: NodeMonitor,
     /// True if the status may have changed since the observer last asked for it.
     pub(super) status_is_stale: bool,
@@ -198,6 +204,7 @@ impl HostedServer {
             machine,
             observer: AdminConnection::new(self.address.port(), password.clone()),
             operator: AdminConnection::new(self.address.port(), password),
+            session: OperatorSession::default(),
             monitor: NodeMonitor::default(),
             status_is_stale: false,
             status_text: String::new(),

@@ -17,6 +17,7 @@ use super::clients::{EventLoopReplies, translate};
 use super::config::SLOW_LOAD;
 use super::deployment::RealServerDeployment;
 use super::log::{self, LogLine};
+use super::operator::{OperatorCommand, OperatorSession};
 use super::server::{HostedProcess, StatusQueryKind};
 use super::status::{self, NodeStatus};
 use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerProcessActivity};
@@ -30,7 +31,7 @@ const OBSERVATIONS: usize = 4;
 struct DeferredServerOutput {
     sockets: Vec<KernelOutput>,
     statuses: Vec<NodeStatus>,
-    operator_replies: Vec<(CommandKind, Resp)>,
+    operator_replies: Vec<(OperatorCommand, Resp)>,
     /// The conditions that were met. Each has suspended the thread that met it.
     conditions: Vec<u16>,
     exit: Option<ProcessExit>,
@@ -248,7 +249,10 @@ impl RealServerDeployment {
                 process.status_text.clear();
                 process.observer.reset();
             }
-            KernelOutput::Closed(socket) if Some(socket) == operator => process.operator.reset(),
+            KernelOutput::Closed(socket) if Some(socket) == operator => {
+                process.operator.reset();
+                process.session = OperatorSession::default();
+            }
             KernelOutput::Exited { child: false, exit } => turn.exit = Some(exit),
             KernelOutput::Exited { child: true, exit } => {
                 // `SIGKILL` and `SIGUSR1` are how a server cancels a child.
@@ -364,6 +368,8 @@ impl RealServerDeployment {
                     context.effects.extend(events.map(Effect::Record));
                 }
             }
+            StatusQueryKind::WaitProbe(wait) => self.waits[wait].answer(node, &reply),
+            StatusQueryKind::Ignored => {}
             StatusQueryKind::Other => process.replies.push(reply),
         }
     }
@@ -382,7 +388,7 @@ impl RealServerDeployment {
             self.update_ledger(index, turn, context);
         }
         for (command, reply) in std::mem::take(&mut turn.operator_replies) {
-            self.operator_reply(index, command, &reply, context);
+            self.handle_operator_reply(index, command, &reply, context);
         }
         let (first_network_effect, mut read) = (context.effects.len(), Vec::new());
         for output in std::mem::take(&mut turn.sockets) {
@@ -478,7 +484,8 @@ impl RealServerDeployment {
         Ok(())
     }
 
-    fn operator_reply(
+    /// Records the reply to a command that the model knows.
+    pub(super) fn operator_reply(
         &mut self,
         index: usize,
         command: CommandKind,

@@ -3,7 +3,7 @@
 use crate::trace::Event;
 use rebound_client::ClientEvent;
 use rebound_net::TcpEvent;
-use rebound_server::valkey::{Message, ServerEvent};
+use rebound_server::valkey::{Gate, GateVerdict, Message, ServerEvent};
 
 /// A class of trace events. Most events are `Delivered` or `Gate`, and few checks need those.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -11,8 +11,10 @@ use rebound_server::valkey::{Message, ServerEvent};
 pub(crate) enum EventKind {
     /// A message arrived.
     Delivered,
-    /// A node admitted, postponed, redirected or rejected a request.
+    /// A node admitted, postponed, redirected or rejected a request, except with `READONLY`.
     Gate,
+    /// A replica rejected a request with `READONLY`.
+    ReadOnlyGate,
     /// A connection attempt began.
     Dialled,
     /// A role, failover, cluster or fault event: anything that can change the set of primaries.
@@ -61,6 +63,10 @@ impl EventKind {
     #[inline(always)]
     pub(crate) fn of_node(note: &ServerEvent) -> EventKind {
         match note {
+            ServerEvent::Gate {
+                verdict: GateVerdict::Rejected(Gate::ReadOnlyReplica, _),
+                ..
+            } => EventKind::ReadOnlyGate,
             ServerEvent::Gate { .. } => EventKind::Gate,
             ServerEvent::Role { .. } | ServerEvent::Failover { .. } | ServerEvent::Cluster(_) => {
                 EventKind::Nodes

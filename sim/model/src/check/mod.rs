@@ -6,6 +6,7 @@
 mod bounce;
 mod chains;
 mod connection_storm;
+mod diverged_replica;
 mod duplicate_write;
 mod early_unblock;
 mod elections;
@@ -14,11 +15,14 @@ mod event_kind;
 mod failover_log;
 mod false_quorum;
 mod history;
+mod inconsistent_slots;
 mod linearizability;
 mod lost_message;
 mod lost_write;
+mod missing_redirect;
 mod no_primary;
 mod orphaned_replica;
+mod overstated_wait;
 mod primaries;
 mod prose;
 mod rate_window;
@@ -52,17 +56,21 @@ use std::sync::Arc;
 use self::bounce::Bounce;
 use self::chains::{RedirectChain, RedirectChains};
 use self::connection_storm::ConnectionStorm;
+use self::diverged_replica::DivergedReplica;
 use self::duplicate_write::DuplicateWrite;
 use self::early_unblock::EarlyUnblock;
 use self::error_surfaced::ErrorSurfaced;
 use self::event_kind::EventKinds;
 use self::failover_log::FailoverLog;
 use self::false_quorum::FalseQuorum;
+use self::inconsistent_slots::InconsistentSlots;
 use self::linearizability::Linearizability;
 use self::lost_message::LostMessage;
 use self::lost_write::LostWrite;
+use self::missing_redirect::MissingRedirect;
 use self::no_primary::NoPrimary;
 use self::orphaned_replica::OrphanedReplica;
+use self::overstated_wait::OverstatedWait;
 use self::role_log::RoleLog;
 use self::stale_read::StaleRead;
 use self::stale_redirect::StaleRedirect;
@@ -72,6 +80,7 @@ use self::two_in_one_epoch::TwoInOneEpoch;
 use self::two_primaries::TwoPrimaries;
 use self::undone_migration::UndoneMigration;
 use self::unvoted_election::UnvotedElection;
+use crate::inspection::NodeInspection;
 use crate::trace::Event;
 use rebound_client::{ClientId, WaitReason};
 use rebound_engine::Time;
@@ -332,6 +341,8 @@ struct CheckState {
     role_log: RoleLog,
     chains: RedirectChains,
     failovers: FailoverLog,
+    /// By node. The entries stay empty if the source of the events cannot inspect its nodes.
+    inspections: Vec<NodeInspection>,
 }
 
 impl CheckState {
@@ -348,7 +359,12 @@ impl CheckState {
             role_log: RoleLog::default(),
             chains: RedirectChains::new(plan),
             failovers: FailoverLog::new(plan),
+            inspections: vec![NodeInspection::default(); plan.nodes.len()],
         }
+    }
+
+    fn inspections(&self) -> impl Iterator<Item = (NodeId, &NodeInspection)> {
+        (0..).map(NodeId).zip(&self.inspections)
     }
 
     #[inline(always)]
@@ -363,6 +379,7 @@ impl CheckState {
             EventKind::Hop | EventKind::Ended => self.chains.observe(now, event),
             EventKind::Delivered
             | EventKind::Gate
+            | EventKind::ReadOnlyGate
             | EventKind::Dialled
             | EventKind::Issued
             | EventKind::Element
@@ -376,6 +393,7 @@ impl CheckState {
         self.primaries = PrimaryTracker::new(plan);
         self.role_log = RoleLog::default();
         self.chains.reset();
+        self.inspections.fill_with(NodeInspection::default);
         self.failovers = FailoverLog::new(plan);
     }
 }
@@ -487,6 +505,10 @@ checks! {
     linearizability: Linearizability;
     orphaned_replica: OrphanedReplica;
     false_quorum: FalseQuorum;
+    diverged_replica: DivergedReplica;
+    overstated_wait: OverstatedWait;
+    inconsistent_slots: InconsistentSlots;
+    missing_redirect: MissingRedirect;
 }
 
 impl Checks {
@@ -509,6 +531,11 @@ impl Checks {
     #[inline]
     pub(crate) fn chains_of(&self, client: ClientId) -> &VecDeque<RedirectChain> {
         &self.state.chains.open[client.0 as usize]
+    }
+
+    /// Returns the facts about `node` that the checks will judge at the end of the run.
+    pub(crate) fn inspection(&mut self, node: NodeId) -> &mut NodeInspection {
+        &mut self.state.inspections[usize::from(node.0)]
     }
 
     /// Sets the number of findings that are kept in full for each cause, until the next run.

@@ -22,6 +22,7 @@ pub(super) struct StaleRead {
 impl Check for StaleRead {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
         EventKind::Gate,
+        EventKind::ReadOnlyGate,
         EventKind::Issued,
         EventKind::Element,
         EventKind::Ended,

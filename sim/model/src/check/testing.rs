@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::{Checks, RunEnd};
 use crate::trace::{Event, FaultKind, Record};
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::Time;
@@ -40,6 +41,18 @@ pub(super) fn shards(timeline: &str) -> Arc<Plan> {
         }}"#
     );
     Arc::new(parse(&text, "test.json").expect("right"))
+}
+
+/// Ends a run at `at`, and returns the text of each finding.
+pub(super) fn findings_at(mut checks: Checks, at: Time) -> Vec<String> {
+    checks.end(&RunEnd {
+        at,
+        healed_at: Time::ZERO,
+        nodes: Vec::new(),
+        unfinished: Vec::new(),
+    });
+    let found = checks.take_findings().into_iter();
+    found.map(|found| found.why).collect()
 }
 
 /// Builds a cluster event of `node`.

@@ -16,7 +16,7 @@ pub(super) struct ThunderingHerd {
 }
 
 impl Check for ThunderingHerd {
-    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Gate]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Gate, EventKind::ReadOnlyGate]);
 
     fn new(plan: &Arc<Plan>) -> ThunderingHerd {
         ThunderingHerd {

@@ -21,6 +21,7 @@ use rebound_server::valkey::{Behaviour, Binaries, binaries_missing};
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
+use crate::inspection::{NodeInspection, RawReply};
 use crate::trace::Event;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{Plan, Trigger};
@@ -176,6 +177,8 @@ pub enum Input {
     Received(SocketId, Message),
     /// The peer or the network has ended a connection.
     Closed(SocketId, CloseReason),
+    /// The operator sends the command at this index of `RealServerPlan::commands`.
+    RawCommand(u32),
 }
 
 /// The target of a connection attempt.
@@ -228,6 +231,8 @@ pub enum Effect {
     Exited(bool),
     /// Turn TCP keepalive on or off.
     Keepalive(SocketId, Option<TcpKeepalive>),
+    /// The process has answered an [`Input::RawCommand`].
+    Replied(RawReply),
 }
 
 /// A node at the end of a run.
@@ -240,6 +245,8 @@ pub struct FinalNodeState {
     pub dropped: Vec<DroppedWrites>,
     /// `true` if it is a primary.
     pub is_primary: bool,
+    /// The facts that it was asked for.
+    pub inspection: NodeInspection,
 }
 
 /// A reason why a run on real servers has no result.

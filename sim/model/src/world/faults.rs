@@ -235,6 +235,9 @@ impl ActiveRun<'_> {
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
             }
             TimelineAction::Restart(node) => self.restart(node, sched),
+            TimelineAction::Send(process, ref commands) => {
+                self.send_raw(process, commands.clone(), sched)
+            }
             TimelineAction::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
         }
     }

@@ -12,6 +12,7 @@ mod dispatch;
 mod event;
 mod external_clients;
 mod faults;
+mod inspection;
 mod memory;
 mod names;
 mod nodes;

@@ -22,9 +22,9 @@ use rebound_net::{ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{
-    Addr, AddressBook, Behaviour, Command, CommandKind, Config, ConnSlot, Effect, EventLoopTurn,
-    FailoverState, HostClock, Input, Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag,
-    Role, Server, ServerEvent, StartMode,
+    Addr, AddressBook, Behaviour, Command, Config, ConnSlot, Effect, EventLoopTurn, FailoverState,
+    HostClock, Input, Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag, Role, Server,
+    ServerEvent, StartMode,
 };
 
 /// A simulated server, with the state of its process and its host.
@@ -69,7 +69,9 @@ pub(super) struct NodeProcess {
     /// The connection with an unanswered `PSYNC FAILOVER`.
     pub(super) handover: Option<ConnSlot>,
     /// The operator's commands so far. A command's index determines its tag.
-    pub(super) operator: Vec<CommandKind>,
+    pub(super) operator: Vec<Command>,
+    /// The key and the time of the operator's last acknowledged `SET`.
+    pub(super) last_set: Option<(u32, Time)>,
 }
 
 impl NodeProcess {
@@ -153,6 +155,7 @@ impl NodeProcess {
             clock: _,
             handover,
             operator,
+            last_set,
         } = self;
         server.reset(root);
         config.clone_from(given);
@@ -174,6 +177,7 @@ impl NodeProcess {
         }
         *handover = None;
         operator.clear();
+        *last_set = None;
     }
 }
 
@@ -218,6 +222,7 @@ impl ActiveRun<'_> {
         node.busy_until = now;
         node.handover = None;
         node.operator.clear();
+        node.last_set = None;
         node.slots.clear();
         node.slots.push(None);
         let limit = self.state.effects_within_budget();
@@ -548,8 +553,9 @@ impl ActiveRun<'_> {
         let command = command.map(|(_, command)| *command);
         let Some(command) = command else { return };
         let now = sched.now();
+        self.inspect_operator_reply(id, command, reply, now);
         let note = ServerEvent::Operator {
-            command,
+            command: command.kind(),
             reply,
             claim: self.node(id).server.claim(),
         };
@@ -566,7 +572,7 @@ impl ActiveRun<'_> {
             return self.real_input(InstanceId::Node(id), real::Input::Command(command), sched);
         }
         let node = self.node(id);
-        node.operator.push(command.kind());
+        node.operator.push(command);
         let tag = operator_tag(node.operator.len() - 1);
         node.server.operator(tag, command);
         self.node_ready(id, sched);

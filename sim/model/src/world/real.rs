@@ -1,6 +1,7 @@
 //! Real server processes in the world: their turns, their sockets and their effects.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rebound_engine::{Duration, RandomChooser, Time};
@@ -141,8 +142,31 @@ impl ActiveRun<'_> {
 
     /// Inspects the nodes and stops all processes.
     pub(super) fn finish_real(&mut self, sched: &mut Scheduler) {
-        let (finals, _) = self.with_servers(sched, |servers, context| servers.finish(context));
+        let (finals, effects) =
+            self.with_servers(sched, |servers, context| servers.finish(context));
         self.real().finals = finals;
+        for effect in effects {
+            if let Effect::Crashed(why) = effect {
+                self.report_crash(sched.now(), format!("During the final inspection: {why}"));
+            }
+        }
+    }
+
+    fn report_crash(&mut self, now: Time, why: String) {
+        let found = || RawFinding::of_nodes(Cause::ServerCrashed, now, why);
+        (self.state.recorder.checks.findings).add(Cause::ServerCrashed, found);
+    }
+
+    /// Sends these entries of the plan's raw commands. The model's servers do not receive them.
+    pub(super) fn send_raw(
+        &mut self,
+        process: InstanceId,
+        commands: Range<u32>,
+        sched: &mut Scheduler,
+    ) {
+        if self.is_real() {
+            commands.for_each(|index| self.real_input(process, Input::RawCommand(index), sched));
+        }
     }
 
     /// Starts a process. Its hosts refuse connections until it listens.
@@ -393,9 +417,12 @@ impl ActiveRun<'_> {
                 self.sink.log(now, host, &text);
             }
             Effect::Trigger(trigger) => self.trigger(trigger, sched),
-            Effect::Crashed(why) => {
-                let found = || RawFinding::of_nodes(Cause::ServerCrashed, now, why);
-                (self.state.recorder.checks.findings).add(Cause::ServerCrashed, found);
+            Effect::Crashed(why) => self.report_crash(now, why),
+            Effect::Replied(reply) => {
+                self.state.recorder.steps.raw_reply(&reply);
+                if let InstanceId::Node(node) = process {
+                    (self.state.recorder.checks.inspection(node).replies).push(reply);
+                }
             }
             Effect::Exited(orderly) => match process {
                 InstanceId::Node(node) if orderly => self.exits(node, at, sched),

@@ -262,6 +262,7 @@ impl ScenarioRunner {
             unfinished = self.finish_external(visit.as_ref());
         }
         let state = &mut self.state;
+        state.inspect_nodes();
         let budget = match stop {
             StopReason::Settled | StopReason::Deadline => {
                 visit.and_then(|visit| visit.cut_short().map(str::to_owned))

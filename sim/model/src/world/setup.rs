@@ -190,6 +190,7 @@ impl WorldState {
                 clock: chooser.stream(StreamName::new("node", &node.name, "clock")),
                 handover: None,
                 operator: Vec::new(),
+                last_set: None,
             })
             .collect();
         let (specs, simulated) = match plan.visit {

@@ -84,6 +84,8 @@ impl ActiveRun<'_> {
             for command in commands {
                 self.operator(*node, *command, sched);
             }
+        } else if let TimelineAction::Send(process, commands) = action {
+            self.send_raw(*process, commands.clone(), sched);
         } else if let TimelineAction::Point(name, nodes) = action {
             self.point(*name, nodes, sched);
         } else if let TimelineAction::Restart(node) = action {
@@ -136,7 +138,13 @@ impl ActiveRun<'_> {
         let too_late = state.healed.then_some(TimelineStepProblem::AfterHealing);
         match *action {
             TimelineAction::Point(..) | TimelineAction::JumpClock(..) => None,
-            TimelineAction::Operator(id, _) => not_serving(id),
+            TimelineAction::Operator(id, _) | TimelineAction::Send(InstanceId::Node(id), _) => {
+                not_serving(id)
+            }
+            TimelineAction::Send(process @ InstanceId::Sentinel(id), _) => {
+                (!state.recorder.steps.is_running(id))
+                    .then_some(TimelineStepProblem::NotRunning(process))
+            }
             TimelineAction::Restart(id) if node(id).down > 0 => {
                 Some(TimelineStepProblem::HostIsDown(id))
             }

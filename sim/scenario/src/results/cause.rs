@@ -155,6 +155,22 @@ pub enum Cause {
     StaleReports,
     /// No quorum had ever considered the primary down.
     NeverAgreed,
+
+    /// A key has different values at the replica and at its primary.
+    DifferentData,
+
+    /// A replica that `WAIT` must have counted did not have the write.
+    ReplicaLacksWrite,
+
+    /// Two nodes name different owners of a slot.
+    DifferentOwners,
+    /// No node names an owner of a slot that had one.
+    NoOwner,
+    /// `CLUSTER SLOTS` or `CLUSTER SHARDS` does not list a slot under its owner.
+    UnreportedSlots,
+
+    /// The replica answered `READONLY`.
+    ReadonlyError,
 }
 
 impl Cause {
@@ -210,6 +226,12 @@ impl Cause {
             Cause::DeadPrimary | Cause::NeverSynced => CheckId::OrphanedReplica,
             Cause::ServerCrashed => CheckId::ServerCrash,
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
+            Cause::DifferentData => CheckId::DivergedReplica,
+            Cause::ReplicaLacksWrite => CheckId::OverstatedWait,
+            Cause::DifferentOwners | Cause::NoOwner | Cause::UnreportedSlots => {
+                CheckId::InconsistentSlots
+            }
+            Cause::ReadonlyError => CheckId::MissingRedirect,
         }
     }
 

@@ -19,9 +19,9 @@ mod tally;
 pub use crate::compat::results::*;
 pub use crate::scenario::check_config::{
     BounceConfig, CheckConfig, CheckToggle, ConnectionStormConfig, EarlyUnblockConfig,
-    ErrorSurfacedConfig, LinearizabilityConfig, LostMessageConfig, NoPrimaryConfig,
-    OrphanedReplicaConfig, StaleReadConfig, StaleRedirectConfig, StuckClientConfig,
-    ThunderingHerdConfig, TwoPrimariesConfig,
+    ErrorSurfacedConfig, InconsistentSlotsConfig, LinearizabilityConfig, LostMessageConfig,
+    NoPrimaryConfig, OrphanedReplicaConfig, StaleReadConfig, StaleRedirectConfig,
+    StuckClientConfig, ThunderingHerdConfig, TwoPrimariesConfig,
 };
 pub use crate::scenario::check_id::CheckId;
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};

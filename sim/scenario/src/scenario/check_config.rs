@@ -49,6 +49,14 @@ pub struct CheckConfig {
     pub orphaned_replica: OrphanedReplicaConfig,
     /// `false-quorum`
     pub false_quorum: CheckToggle,
+    /// `diverged-replica`
+    pub diverged_replica: CheckToggle,
+    /// `overstated-wait`
+    pub overstated_wait: CheckToggle,
+    /// `inconsistent-slots`
+    pub inconsistent_slots: InconsistentSlotsConfig,
+    /// `missing-redirect`
+    pub missing_redirect: CheckToggle,
 }
 
 impl CheckConfig {
@@ -74,6 +82,10 @@ impl CheckConfig {
             CheckId::Linearizability => self.linearizability.enabled,
             CheckId::OrphanedReplica => self.orphaned_replica.enabled,
             CheckId::FalseQuorum => self.false_quorum.enabled,
+            CheckId::DivergedReplica => self.diverged_replica.enabled,
+            CheckId::OverstatedWait => self.overstated_wait.enabled,
+            CheckId::InconsistentSlots => self.inconsistent_slots.enabled,
+            CheckId::MissingRedirect => self.missing_redirect.enabled,
             CheckId::BudgetExceeded | CheckId::ServerCrash => true,
         }
     }
@@ -138,6 +150,19 @@ pub struct OrphanedReplicaConfig {
     pub enabled: bool,
     /// The longest time that a replica may have gone without replicating when the run ends. A
     /// replica whose primary is running also gets the time of one full resync.
+    pub allowed_for: Duration,
+}
+
+/// The settings of `inconsistent-slots`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+#[serde(rename = "InconsistentSlots", expecting = "an object")]
+pub struct InconsistentSlotsConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The time that nodes get to agree after the last fault or change, in addition to
+    /// `cluster-node-timeout`.
     pub allowed_for: Duration,
 }
 
@@ -265,6 +290,7 @@ defaults! {
     TwoPrimariesConfig { enabled: true, allowed_for: Duration::ZERO },
     NoPrimaryConfig { enabled: true, allowed_for: Duration::secs(5) },
     OrphanedReplicaConfig { enabled: true, allowed_for: Duration::secs(10) },
+    InconsistentSlotsConfig { enabled: true, allowed_for: Duration::secs(2) },
     StuckClientConfig { enabled: true, within: Duration::secs(10) },
     LostMessageConfig { enabled: true, within: Duration::secs(1) },
     ErrorSurfacedConfig { enabled: true, ignore: Vec::new() },

@@ -68,6 +68,14 @@ pub enum CheckId {
     ServerCrash,
     /// A Sentinel replaced a running primary that no quorum considered down at one time.
     FalseQuorum,
+    /// A replica at its primary's replication offset has different data.
+    DivergedReplica,
+    /// `WAIT` counted more replicas than had the write.
+    OverstatedWait,
+    /// The nodes of a cluster at rest disagree on the owner of a slot, or do not report it.
+    InconsistentSlots,
+    /// A replica in a cluster refused a command with `READONLY` instead of redirecting it.
+    MissingRedirect,
 }
 
 impl CheckId {

@@ -41,6 +41,7 @@ fn action_name(plan: &Plan, action: &TimelineAction) -> String {
         TimelineAction::Slow(node, ..) => ("slow", plan.node_name(*node).to_owned()),
         TimelineAction::Crash(node, _) => ("crash", plan.node_name(*node).to_owned()),
         TimelineAction::HostDown(node, _) => ("host-down", plan.node_name(*node).to_owned()),
+        TimelineAction::Send(process, _) => ("send", plan.names().party(*process)),
         TimelineAction::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
         TimelineAction::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
     };

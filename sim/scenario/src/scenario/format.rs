@@ -491,6 +491,27 @@ pub enum ActionSpec {
         /// The size of a jump back.
         back: Option<Duration>,
     },
+    /// The operator sends commands that Rebound does not interpret. Needs real servers.
+    Send {
+        /// The node or Sentinel.
+        node: String,
+        /// The commands. The arguments `<ip:NAME>` and `<id:NAME>` stand for a node's IP address
+        /// and cluster node ID.
+        run: Vec<RawCommandSpec>,
+    },
+}
+
+/// A command for a real server.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    expecting = "expected a command as one string, or as a list of strings"
+)]
+pub enum RawCommandSpec {
+    /// Arguments that are separated by spaces.
+    Line(String),
+    /// The arguments, which may contain spaces.
+    Arguments(Vec<String>),
 }
 
 /// Settings of a real server, by name. A list repeats the setting on several lines.

@@ -209,8 +209,8 @@ fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
         Value::Array(_) if !LISTS.contains(&field) => Some(path.to_owned()),
         Value::Array(items) => (items.iter().enumerate())
             .find_map(|(index, item)| misplaced_list(item, &format!("{path}[{index}]"), "")),
-        // Any setting can have a list of values.
-        Value::Object(_) if field == "server_config" => None,
+        // Any setting can have a list of values, and a raw command can be a list of arguments.
+        Value::Object(_) if matches!(field, "server_config" | "send") => None,
         Value::Object(fields) => fields.iter().find_map(|(name, inner)| {
             let dot = if path.is_empty() { "" } else { "." };
             misplaced_list(inner, &format!("{path}{dot}{name}"), name)

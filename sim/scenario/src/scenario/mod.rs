@@ -45,7 +45,7 @@ pub use plan::{
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
 
-pub use real::{RealServerCondition, RealServerPlan, ServerSetting};
+pub use real::{RawArgument, RawCommand, RealServerCondition, RealServerPlan, ServerSetting};
 pub use rebound_server::text::{
     escape, hint, is_unprintable, nearest, no_such, portable_file_name, quoted, shell_path,
     shell_word, truncate,

@@ -17,6 +17,7 @@ use rebound_server::valkey::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// A validated scenario with every name resolved.
@@ -310,6 +311,8 @@ pub enum TimelineAction {
     Restart(NodeId),
     /// The wall clock of a real server's machine jumps by this many nanoseconds.
     JumpClock(InstanceId, i64),
+    /// The operator sends a real server these entries of [`RealServerPlan::commands`].
+    Send(InstanceId, Range<u32>),
 }
 
 impl TimelineAction {
@@ -327,6 +330,7 @@ impl TimelineAction {
             | TimelineAction::Crash(..)
             | TimelineAction::HostDown(..)
             | TimelineAction::JumpClock(..)
+            | TimelineAction::Send(..)
             | TimelineAction::Restart(_) => &[],
         }
     }

@@ -1,7 +1,8 @@
-//! Server settings and step triggers that apply only to real server binaries (`--server`).
+//! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
 use super::{Plan, StepTiming, TimelineAction, TimelineItem, Trigger};
 use rebound_server::sentinel::InstanceId;
+use rebound_server::valkey::NodeId;
 
 /// A line of a configuration file: a name and its value as the server will parse it.
 pub type ServerSetting = (String, String);
@@ -16,6 +17,63 @@ pub struct RealServerPlan {
     pub sentinel_settings: Vec<ServerSetting>,
     /// The conditions that [`Trigger::Real`] refers to, each with its process.
     pub conditions: Vec<(InstanceId, RealServerCondition)>,
+    /// The commands that [`TimelineAction::Send`] refers to.
+    pub commands: Vec<RawCommand>,
+}
+
+/// A command that goes to a real server uninterpreted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RawCommand {
+    /// The command's name, then its arguments.
+    pub arguments: Vec<RawArgument>,
+    /// The arguments as the scenario has them, joined by spaces.
+    pub text: String,
+}
+
+/// An argument of a [`RawCommand`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RawArgument {
+    /// Literal text.
+    Text(String),
+    /// A node's IP address.
+    Ip(NodeId),
+    /// A node's cluster node ID.
+    ClusterId(NodeId),
+}
+
+impl RawCommand {
+    /// Returns the argument at `index` if it is literal text. The name has index zero.
+    pub fn argument(&self, index: usize) -> Option<&str> {
+        match self.arguments.get(index)? {
+            RawArgument::Text(text) => Some(text),
+            RawArgument::Ip(_) | RawArgument::ClusterId(_) => None,
+        }
+    }
+
+    /// Returns `true` if the command has this name, in any case.
+    pub fn is(&self, name: &str) -> bool {
+        (self.argument(0)).is_some_and(|own| own.eq_ignore_ascii_case(name))
+    }
+
+    /// Returns the words to send. `ip` gives the IP address of a node.
+    pub fn words(&self, ip: impl Fn(NodeId) -> String) -> Vec<String> {
+        let word = |argument: &RawArgument| match argument {
+            RawArgument::Text(text) => text.clone(),
+            RawArgument::Ip(node) => ip(*node),
+            RawArgument::ClusterId(node) => super::request::cluster_id(*node),
+        };
+        self.arguments.iter().map(word).collect()
+    }
+}
+
+/// Formats the start of the command on one line.
+impl std::fmt::Display for RawCommand {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let line = self.text.replace(super::is_unprintable, " ");
+        write!(f, "{}", super::truncate(&line, 80))
+    }
 }
 
 /// An event that a step can wait for only on a real server.
@@ -56,16 +114,21 @@ impl Plan {
     /// Returns the JSON path of the first step that the model cannot perform, such as
     /// `timeline[2]`.
     pub fn needs_real_servers(&self) -> Option<String> {
-        let jumps = |action: &TimelineAction| matches!(action, TimelineAction::JumpClock(..));
+        let is_real_only = |action: &TimelineAction| {
+            matches!(
+                action,
+                TimelineAction::JumpClock(..) | TimelineAction::Send(..)
+            )
+        };
         let step = self
             .timeline
             .iter()
-            .position(|item| item.waits_for_real_server() || jumps(&item.action));
+            .position(|item| item.waits_for_real_server() || is_real_only(&item.action));
         let fault = || {
             self.faults
                 .specs
                 .iter()
-                .position(|spec| jumps(&spec.action))
+                .position(|spec| is_real_only(&spec.action))
         };
         (step.map(|index| format!("timeline[{index}]")))
             .or_else(|| fault().map(|index| format!("faults.may[{index}]")))

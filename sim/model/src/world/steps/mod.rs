@@ -6,6 +6,7 @@ mod text;
 
 use std::sync::Arc;
 
+use crate::inspection::RawReply;
 use crate::trace::{Event, FaultKind};
 use rebound_scenario::results::{StepOutcome, StepReport};
 use rebound_scenario::scenario::{Plan, SentinelAction, TimelineAction};
@@ -30,6 +31,8 @@ pub(super) enum TimelineStepProblem {
     /// `REPLICAOF` names an address at which nothing listens.
     UnknownPrimary(Addr),
     Rejected(NodeId, Command, Reply),
+    /// The reply to a raw command was the error at this index of the tracker's list.
+    RawError(InstanceId, usize),
     Refused(SentinelId, SentinelEvent),
     Unanswered(NodeId, Command),
     Died(InstanceId),
@@ -84,6 +87,7 @@ pub(super) struct TimelineStepTracker {
     /// By node. A dead node has no role.
     roles: Vec<Option<Role>>,
     dead_sentinels: Vec<SentinelId>,
+    raw_errors: Vec<String>,
 }
 
 impl TimelineStepTracker {
@@ -99,6 +103,7 @@ impl TimelineStepTracker {
             operations: Vec::new(),
             roles: vec![None; plan.nodes.len()],
             dead_sentinels: Vec::new(),
+            raw_errors: Vec::new(),
         }
     }
 
@@ -108,6 +113,7 @@ impl TimelineStepTracker {
         self.operations.clear();
         self.roles.fill(None);
         self.dead_sentinels.clear();
+        self.raw_errors.clear();
     }
 
     pub(super) fn is_running(&self, sentinel: SentinelId) -> bool {
@@ -278,6 +284,24 @@ impl TimelineStepTracker {
         }
     }
 
+    /// Records the reply to a command of a `send` step.
+    pub(super) fn raw_reply(&mut self, reply: &RawReply) {
+        let Some(error) = &reply.error else {
+            // Rebound does not know what the command does.
+            return self.disturb();
+        };
+        let plan = Arc::clone(&self.plan);
+        for (step, item) in plan.timeline.iter().enumerate() {
+            if let TimelineAction::Send(by, commands) = &item.action
+                && commands.contains(&reply.command)
+            {
+                let problem = TimelineStepProblem::RawError(*by, self.raw_errors.len());
+                self.raw_errors.push(error.clone());
+                self.fail(step, StepOutcome::Rejected, problem);
+            }
+        }
+    }
+
     fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelEvent) {
         let process = InstanceId::Sentinel(sentinel);
         if note.is_process_event() || note == SentinelEvent::Reset {
@@ -350,7 +374,8 @@ impl TimelineStepTracker {
         let report = |(index, (outcome, problem)): (usize, &Status)| {
             let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
             report.may_fail = self.plan.timeline[index].may_fail;
-            report.reason = problem.map(|problem| text::problem(&self.plan, index, problem));
+            report.reason =
+                problem.map(|problem| text::problem(&self.plan, index, problem, &self.raw_errors));
             report
         };
         self.statuses.iter().enumerate().map(report).collect()

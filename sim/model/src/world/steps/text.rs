@@ -43,6 +43,17 @@ pub(super) fn action(plan: &Plan, action: &TimelineAction) -> String {
         TimelineAction::Crash(node, _) => on_node("crash", node),
         TimelineAction::HostDown(node, _) => on_node("host_down", node),
         TimelineAction::Restart(node) => on_node("restart", node),
+        TimelineAction::Send(process, commands) => {
+            let commands = commands
+                .clone()
+                .map(|index| &plan.real.commands[index as usize]);
+            let commands: Vec<String> = commands.map(ToString::to_string).collect();
+            format!(
+                "{} on {}",
+                commands.join("; "),
+                plan.names().party(*process)
+            )
+        }
         TimelineAction::JumpClock(process, _) => {
             format!("jump_clock {}", plan.names().party(*process))
         }
@@ -87,10 +98,20 @@ fn command(plan: &Plan, command: Command) -> String {
 }
 
 /// Explains a problem of the step at `index`, and names the fix where there is an obvious one.
-pub(super) fn problem(plan: &Plan, index: usize, problem: TimelineStepProblem) -> String {
+///
+/// `raw_errors` holds the texts that [`TimelineStepProblem::RawError`] refers to.
+pub(super) fn problem(
+    plan: &Plan,
+    index: usize,
+    problem: TimelineStepProblem,
+    raw_errors: &[String],
+) -> String {
     let names = plan.names();
     let process = |process| names.party(process);
     match problem {
+        TimelineStepProblem::RawError(by, error) => {
+            format!("{} answered \"{}\".", process(by), raw_errors[error])
+        }
         TimelineStepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
         TimelineStepProblem::NotReached => "The run ended before the step was due.".to_owned(),
         TimelineStepProblem::AfterHealing => format!(

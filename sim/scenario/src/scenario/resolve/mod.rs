@@ -18,6 +18,7 @@ mod names;
 mod network;
 mod nodes;
 mod process;
+mod raw_commands;
 mod real;
 mod sentinel;
 mod timeline;

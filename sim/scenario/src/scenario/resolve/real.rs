@@ -112,7 +112,7 @@ fn matches_pattern(name: &str, pattern: &str) -> bool {
 }
 
 /// Returns why a server may not get this setting, if it may not.
-fn refusal(name: &str, value: &str) -> Option<&'static str> {
+pub(super) fn refusal(name: &str, value: &str) -> Option<&'static str> {
     let value = value.trim().trim_matches(['"', '\'']).to_ascii_lowercase();
     match name {
         "io-threads" if value != "1" => {
@@ -187,7 +187,7 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
     Ok(plan)
 }
 
-fn process(path: String, name: &str, names: &NameTable<'_>) -> Result<InstanceId> {
+pub(super) fn process(path: String, name: &str, names: &NameTable<'_>) -> Result<InstanceId> {
     match names.sentinel(name) {
         Some(sentinel) => Ok(InstanceId::Sentinel(sentinel)),
         None => names.node(path, name).map(InstanceId::Node),

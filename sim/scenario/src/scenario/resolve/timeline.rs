@@ -3,7 +3,7 @@
 use super::commands::{check_mode, open_transaction};
 use super::names::NameTable;
 use super::process::ProcessTarget;
-use super::{FieldError, Result, check, real, sentinel};
+use super::{FieldError, Result, check, raw_commands, real, sentinel};
 use crate::scenario::RealServerPlan;
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaults, RoleName,
@@ -129,6 +129,7 @@ fn check_start(path: &str, at: Time, act: &ActionSpec, limits: &RunLimits) -> Re
 fn is_fault(act: &ActionSpec) -> bool {
     match act {
         ActionSpec::Command { .. }
+        | ActionSpec::Send { .. }
         | ActionSpec::Point { .. }
         | ActionSpec::Sentinel { .. }
         | ActionSpec::Restart { .. } => false,
@@ -164,6 +165,7 @@ fn length(action: &TimelineAction) -> Option<Duration> {
         | TimelineAction::Point(..)
         | TimelineAction::Reset(_)
         | TimelineAction::Restart(_)
+        | TimelineAction::Send(..)
         | TimelineAction::JumpClock(..) => None,
     }
 }
@@ -283,10 +285,7 @@ fn action(
     Ok(match act {
         ActionSpec::Command { node: name, run } => {
             let path = at("command.run");
-            let many = run.len();
-            if many == 0 || many > MAX_COMMANDS {
-                bail!(path, "{many} commands: expected 1 to {MAX_COMMANDS}");
-            }
+            check_command_count(&path, run.len())?;
             match (process("command", name)?, context.sentinel) {
                 (ProcessTarget::Sentinel(sentinel), Some(plan)) => {
                     let commands = (run.iter().enumerate())
@@ -398,7 +397,18 @@ fn action(
             forward,
             back,
         } => real::clock_jump(&at("jump_clock"), node, [*forward, *back], names)?,
+        ActionSpec::Send { node, run } => {
+            check_command_count(&at("send.run"), run.len())?;
+            raw_commands::action(&at("send"), node, run, names, context.real)?
+        }
     })
+}
+
+fn check_command_count(path: &str, count: usize) -> Result<()> {
+    if count == 0 || count > MAX_COMMANDS {
+        bail!(path, "{count} commands: expected 1 to {MAX_COMMANDS}");
+    }
+    Ok(())
 }
 
 fn no_sentinel(path: String) -> FieldError {

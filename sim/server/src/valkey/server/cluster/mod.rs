@@ -239,6 +239,16 @@ impl Server {
         self.cluster.as_ref()?.owners.of(slot)
     }
 
+    /// Returns the assigned slots in this node's table, as maximal ranges in order.
+    pub fn slot_owners(&self) -> Vec<(crate::valkey::SlotRange, NodeId)> {
+        (self.cluster.as_ref()).map_or_else(Vec::new, |cluster| cluster.owners.ranges())
+    }
+
+    /// Returns whether `node` is in this node's table.
+    pub fn knows_node(&self, node: NodeId) -> bool {
+        (self.cluster.as_ref()).is_some_and(|cluster| cluster.knows(node))
+    }
+
     /// Returns the config epoch of `node` in this node's table, or `None` outside cluster mode.
     pub fn config_epoch(&self, node: NodeId) -> Option<u64> {
         Some(self.cluster.as_ref()?.node(node).config_epoch)

@@ -1,0 +1,288 @@
+//! The replies to the operator's commands, and the probes that test its `WAIT`s.
+//!
+//! A replica with a bug can acknowledge an offset that it has not applied, so offsets cannot confirm
+//! a `WAIT`. Each node is instead asked for the key of the connection's last `SET`. The kernel
+//! serves the observer first, so even a stopped process answers with its data of that moment.
+
+use rebound_engine::Time;
+use rebound_sim::inspection::{RawReply, WaitReply};
+use rebound_sim::real::{Context, Effect};
+use rebound_sim::scenario::{is_unprintable, quoted, truncate};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{CommandKind, NodeId};
+
+use super::addresses;
+use super::deployment::RealServerDeployment;
+use super::server::StatusQueryKind;
+use crate::reply::Resp;
+
+/// The part of a scenario that a command comes from.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum CommandOrigin {
+    /// A `command` step.
+    Modelled(CommandKind),
+    /// A `send` step, with the command's index in the plan.
+    Raw(u32),
+}
+
+/// The meaning of a command for `WAIT`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum WaitRole {
+    /// An unconditional `SET` of a key to a value.
+    Set(String, String),
+    /// `WAIT`, or a script that returns its result.
+    Wait,
+    Select(String),
+    Exec,
+    /// `MULTI` or `DISCARD`, after which nothing is queued.
+    ClearsQueue,
+    Reset,
+    None,
+}
+
+/// A command that awaits its reply on the operator's connection.
+#[derive(Clone, Debug)]
+pub(super) struct OperatorCommand {
+    origin: CommandOrigin,
+    role: WaitRole,
+}
+
+impl OperatorCommand {
+    pub(super) fn new(words: &[impl AsRef<str>], origin: CommandOrigin) -> OperatorCommand {
+        let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
+        let name = words.first().copied().unwrap_or_default();
+        let arguments = words.get(1..).unwrap_or_default();
+        let role = match (&*name.to_ascii_uppercase(), arguments) {
+            ("SET", [key, value]) => WaitRole::Set((*key).to_owned(), (*value).to_owned()),
+            ("WAIT", _) => WaitRole::Wait,
+            ("EVAL" | "EVAL_RO", [script, ..]) if returns_wait(script) => WaitRole::Wait,
+            ("SELECT", [database]) => WaitRole::Select((*database).to_owned()),
+            ("EXEC", _) => WaitRole::Exec,
+            ("MULTI" | "DISCARD", _) => WaitRole::ClearsQueue,
+            ("RESET", _) => WaitRole::Reset,
+            _ => WaitRole::None,
+        };
+        OperatorCommand { origin, role }
+    }
+}
+
+/// Returns whether a script's only `return` is its last statement and returns the result of `WAIT`.
+fn returns_wait(script: &str) -> bool {
+    let mut script = script.to_ascii_lowercase();
+    script.retain(|c| !c.is_whitespace() && !"'\";".contains(c));
+    let [_, result] = script.split("return").collect::<Vec<_>>()[..] else {
+        return false;
+    };
+    result.split_once("(wait,").is_some_and(|(function, rest)| {
+        matches!(
+            function,
+            "redis.call" | "redis.pcall" | "server.call" | "server.pcall"
+        ) && rest.find(')').is_some_and(|end| end + 1 == rest.len())
+    })
+}
+
+/// An acknowledged `SET`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct AcknowledgedSet {
+    /// `None` for the initial database.
+    database: Option<String>,
+    key: String,
+    value: String,
+    at: Time,
+}
+
+/// The state of the operator's connection that decides what a `WAIT` covers.
+#[derive(Debug, Default)]
+pub(super) struct OperatorSession {
+    database: Option<String>,
+    last_set: Option<AcknowledgedSet>,
+    queued: Vec<WaitRole>,
+}
+
+impl OperatorSession {
+    /// Takes in a reply. Returns the count of each `WAIT` in it, with the write that it covers.
+    fn reply(&mut self, now: Time, role: WaitRole, reply: &Resp) -> Vec<(u32, AcknowledgedSet)> {
+        if matches!(reply, Resp::Simple(status) if status == "QUEUED") {
+            self.queued.push(role);
+            return Vec::new();
+        }
+        // A transaction's writes are replicated at its end, so a `WAIT` inside does not cover them.
+        let covered = self.last_set.clone();
+        let roles = if role == WaitRole::Exec {
+            let replies = reply.items().unwrap_or_default();
+            self.queued.drain(..).zip(replies).collect()
+        } else {
+            vec![(role, reply)]
+        };
+        let mut waits = Vec::new();
+        for (role, reply) in roles {
+            match (role, reply) {
+                (WaitRole::Set(key, value), Resp::Simple(_)) => {
+                    let database = self.database.clone();
+                    self.last_set = Some(AcknowledgedSet {
+                        database,
+                        key,
+                        value,
+                        at: now,
+                    });
+                }
+                (WaitRole::Wait, Resp::Int(count @ 1..)) => {
+                    let count = u32::try_from(*count).unwrap_or(u32::MAX);
+                    waits.extend(covered.clone().map(|set| (count, set)));
+                }
+                (WaitRole::Select(database), Resp::Simple(_)) => self.database = Some(database),
+                (WaitRole::ClearsQueue, Resp::Simple(_)) => self.queued.clear(),
+                (WaitRole::Reset, Resp::Simple(_)) => *self = OperatorSession::default(),
+                _ => {}
+            }
+        }
+        waits
+    }
+}
+
+/// A `WAIT` whose write the nodes have been asked for.
+#[derive(Debug)]
+pub(super) struct ProbedWait {
+    pub(super) primary: NodeId,
+    pub(super) reply: WaitReply,
+    value: String,
+}
+
+impl ProbedWait {
+    /// Takes in a node's reply to `GET`. An error proves nothing about a replica.
+    pub(super) fn answer(&mut self, node: NodeId, reply: &Resp) {
+        let has_value = matches!(reply, Resp::Bulk(bytes) if bytes == self.value.as_bytes());
+        if node == self.primary && has_value {
+            self.reply.lacking.retain(|lacking| *lacking != node);
+        } else if node != self.primary && !has_value && !matches!(reply, Resp::Error(_)) {
+            self.reply.lacking.push(node);
+        }
+    }
+}
+
+impl RealServerDeployment {
+    pub(super) fn handle_operator_reply(
+        &mut self,
+        index: usize,
+        command: OperatorCommand,
+        reply: &Resp,
+        context: &mut Context<'_>,
+    ) {
+        match command.origin {
+            CommandOrigin::Modelled(kind) => self.operator_reply(index, kind, reply, context),
+            CommandOrigin::Raw(number) => self.raw_reply(number, reply, context),
+        }
+        let server = &mut self.servers[index];
+        if let (InstanceId::Node(node), Some(process)) = (server.party, &mut server.process)
+            && self.plan.checks.overstated_wait.enabled
+        {
+            for (replicas, set) in process.session.reply(context.now, command.role, reply) {
+                self.probe(node, replicas, set, context);
+            }
+        }
+    }
+
+    fn raw_reply(&self, number: u32, reply: &Resp, context: &mut Context<'_>) {
+        let printable = |text: &str| {
+            let line = addresses::with_names(&self.plan, text).replace(is_unprintable, " ");
+            truncate(&line, 400)
+        };
+        let command = &self.plan.real.commands[number as usize];
+        let text = format!(
+            "(the reply to the operator's {command} is {})",
+            printable(&reply.json().to_string())
+        );
+        // Some replies, such as that of `INFO`, have figures of the real machine.
+        context.effects.push(Effect::Log {
+            text,
+            hashed: false,
+        });
+        let error = if let Resp::Error(error) = reply {
+            Some(printable(error))
+        } else {
+            None
+        };
+        let reply = RawReply::new(context.now, number, error);
+        context.effects.push(Effect::Replied(reply));
+    }
+
+    /// Asks every node for the key of `set`.
+    fn probe(
+        &mut self,
+        primary: NodeId,
+        replicas: u32,
+        set: AcknowledgedSet,
+        context: &mut Context<'_>,
+    ) {
+        let mut reply = WaitReply::new(context.now, replicas, quoted(&set.key), set.at);
+        // Nothing is concluded until the primary confirms that the value is current.
+        reply.lacking.push(primary);
+        let purpose = StatusQueryKind::WaitProbe(self.waits.len());
+        for (node, server) in (0..)
+            .map(NodeId)
+            .zip(&mut self.servers[..self.plan.nodes.len()])
+        {
+            let Some(process) = &mut server.process else {
+                reply.lacking.push(node);
+                continue;
+            };
+            let observer = &mut process.observer;
+            if self.plan.cluster.is_some() {
+                observer.send(&["READONLY"], StatusQueryKind::Ignored);
+            }
+            let database = set.database.as_deref().unwrap_or("0");
+            observer.send(&["SELECT", database], StatusQueryKind::Ignored);
+            observer.send(&["GET", &set.key], purpose);
+            observer.send(&["SELECT", "0"], StatusQueryKind::Ignored);
+            observer.flush(&mut process.machine.files);
+            context.effects.push(Effect::Wake(server.party));
+        }
+        let value = set.value;
+        self.waits.push(ProbedWait {
+            primary,
+            reply,
+            value,
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_script_counts_only_if_it_returns_the_result_of_wait() {
+        assert!(returns_wait("return redis.call('WAIT', 1, 0)"));
+        assert!(returns_wait(
+            "#!lua\nredis.call('ping'); return server.pcall(\"wait\",'1','0');"
+        ));
+        assert!(!returns_wait("redis.call('wait', 1, 0) return 1"));
+        assert!(!returns_wait("return redis.call('wait', 1, 0) + 1"));
+        assert!(!returns_wait(
+            "if a then return 1 end return redis.call('wait', 1, 0)"
+        ));
+    }
+
+    #[test]
+    fn a_wait_in_a_transaction_covers_only_earlier_writes() {
+        let mut session = OperatorSession::default();
+        let mut run = |line: &str, reply: Resp| {
+            let words: Vec<&str> = line.split(' ').collect();
+            let role = OperatorCommand::new(&words, CommandOrigin::Raw(0)).role;
+            let waits = session.reply(Time(1), role, &reply).into_iter();
+            waits
+                .map(|(count, set)| format!("{count} {}", set.key))
+                .collect::<Vec<_>>()
+        };
+        let status = |text: &str| Resp::Simple(text.to_owned());
+        assert!(run("WAIT 1 0", Resp::Int(1)).is_empty());
+        run("SET before x", status("OK"));
+        run("SET refused x", Resp::Error("OOM".to_owned()));
+        run("MULTI", status("OK"));
+        run("SET inside x", status("QUEUED"));
+        run("WAIT 1 0", status("QUEUED"));
+        let replies = Resp::Array(vec![status("OK"), Resp::Int(2)]);
+        assert_eq!(run("EXEC", replies), ["2 before"]);
+        assert_eq!(run("WAIT 1 0", Resp::Int(1)), ["1 inside"]);
+    }
+}

@@ -1,0 +1,106 @@
+//! `diverged-replica`: a replica at its primary's replication offset has different data.
+
+use std::sync::Arc;
+
+use super::event_kind::EventKinds;
+use super::{Check, CheckState, Findings, RawFinding, RunEnd};
+use crate::trace::Event;
+use rebound_engine::Time;
+use rebound_scenario::results::Cause;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::Command;
+
+pub(super) struct DivergedReplica {
+    plan: Arc<Plan>,
+}
+
+impl Check for DivergedReplica {
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[]);
+
+    fn new(plan: &Arc<Plan>) -> DivergedReplica {
+        let plan = Arc::clone(plan);
+        DivergedReplica { plan }
+    }
+
+    /// A writable replica diverges by design, and passes its data on when it is promoted.
+    fn applies_to(plan: &Plan) -> bool {
+        let makes_writable = |command: &Command| {
+            let mut config = rebound_server::valkey::Config::default();
+            if let Command::ConfigSet(setting) = command {
+                setting.apply(&mut config);
+            }
+            !config.replica_read_only
+        };
+        let settings = plan.real.node_settings.iter().flatten();
+        let settings = settings.map(|(name, value)| format!("{name} {value}"));
+        let mut lines = settings.chain(plan.real.commands.iter().map(|raw| raw.text.clone()));
+        plan.nodes.iter().all(|node| node.config.replica_read_only)
+            && !plan.operators_commands().any(makes_writable)
+            && !lines.any(|line| line.to_ascii_lowercase().contains("-read-only no"))
+    }
+
+    fn observe(&mut self, _: Time, _: &Event, _: &CheckState, _: &mut Findings) {}
+
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        for (node, inspection) in state.inspections() {
+            let Some(data) = &inspection.data else {
+                continue;
+            };
+            let [first, others @ ..] = &data.differences[..] else {
+                continue;
+            };
+            let [replica, primary] = [node, data.primary].map(|node| self.plan.node_name(node));
+            let [at_primary, at_replica] = [&first.at_primary, &first.at_replica]
+                .map(|value| value.as_deref().unwrap_or("missing"));
+            let more = match others.len() {
+                0 => String::new(),
+                1 => " 1 more key differs.".to_owned(),
+                count => format!(" {count} more keys differ."),
+            };
+            let why = format!(
+                "{replica} and its primary {primary} are both at offset {}, but key {} is \
+                 {at_primary} on {primary} and {at_replica} on {replica}.{more}",
+                data.offset, first.key
+            );
+            let found = RawFinding::of_nodes(Cause::DifferentData, ending.at, why);
+            findings.add(found.cause, || {
+                found.about(node).during(Time::ZERO, ending.at)
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_scenario::results::CheckId;
+    use rebound_server::valkey::NodeId;
+
+    use super::*;
+    use crate::check::Checks;
+    use crate::check::testing::{findings_at, shards};
+    use crate::inspection::{DataComparison, KeyDifference};
+
+    fn judged(timeline: &str, differences: Vec<KeyDifference>) -> Vec<String> {
+        let mut checks = Checks::new(&shards(timeline), |check| check == CheckId::DivergedReplica);
+        checks.inspection(NodeId(3)).data = Some(DataComparison::new(NodeId(0), 70, differences));
+        findings_at(checks, Time(1))
+    }
+
+    #[test]
+    fn a_different_key_is_flagged_unless_replicas_are_writable() {
+        let missing = vec![KeyDifference::new("5".into(), [Some("\"x\"".into()), None])];
+        assert_eq!(
+            judged("[]", missing.clone()),
+            [
+                "a2 and its primary a are both at offset 70, but key 5 is \"x\" on a and missing on a2."
+            ]
+        );
+        assert!(judged("[]", Vec::new()).is_empty());
+        for action in ["command", "send"] {
+            let writable = format!(
+                r#"[{{"at": "1s", "do": {{"{action}": {{"node": "a2", "run": ["CONFIG SET replica-read-only no"]}}}}}}]"#
+            );
+            assert!(judged(&writable, missing.clone()).is_empty());
+        }
+    }
+}

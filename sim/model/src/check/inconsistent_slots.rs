@@ -1,0 +1,305 @@
+//! `inconsistent-slots`: the nodes of a cluster at rest disagree on the owner of a slot, or do not
+//! report it to clients.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::event_kind::{EventKind, EventKinds};
+use super::{Check, CheckState, Findings, RawFinding, RunEnd};
+use crate::inspection::{SlotListing, SlotView};
+use crate::trace::Event;
+use rebound_engine::Time;
+use rebound_scenario::results::Cause;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{
+    ClusterEvent, CommandKind, HASH_SLOTS, HashSlot, NodeId, ServerEvent, SlotRange,
+};
+
+pub(super) struct InconsistentSlots {
+    plan: Arc<Plan>,
+    /// The time of the last fault, operator command, or change of a node's table.
+    last_change: Time,
+}
+
+impl Check for InconsistentSlots {
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Control]);
+
+    fn new(plan: &Arc<Plan>) -> InconsistentSlots {
+        InconsistentSlots {
+            plan: Arc::clone(plan),
+            last_change: Time::ZERO,
+        }
+    }
+
+    fn applies_to(plan: &Plan) -> bool {
+        plan.cluster.is_some()
+    }
+
+    fn observe(&mut self, now: Time, event: &Event, _: &CheckState, _: &mut Findings) {
+        if let Event::Fault { .. }
+        | Event::Node(
+            _,
+            ServerEvent::Operator { .. }
+            | ServerEvent::Cluster(
+                ClusterEvent::SlotsMoved { .. }
+                | ClusterEvent::EpochTaken { .. }
+                | ClusterEvent::ElectionWon { .. }
+                | ClusterEvent::ShardJoined { .. }
+                | ClusterEvent::NodeMet { .. }
+                | ClusterEvent::NodeForgotten { .. },
+            ),
+        ) = event
+        {
+            self.last_change = now;
+        }
+    }
+
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        let replies = state
+            .inspections()
+            .filter_map(|(_, node)| node.replies.last());
+        let since = replies
+            .map(|reply| reply.at)
+            .fold(self.last_change, Time::max);
+        // A node hears from every other one within `cluster-node-timeout`.
+        let timeouts = self
+            .plan
+            .nodes
+            .iter()
+            .map(|node| node.config.cluster_node_timeout);
+        let allowed =
+            timeouts.max().unwrap_or_default() + self.plan.checks.inconsistent_slots.allowed_for;
+        if ending.at < ending.healed_at || ending.at.since(since) <= allowed {
+            return;
+        }
+        let views = state.inspections();
+        let views = views.filter_map(|(node, inspection)| Some((node, inspection.slots.as_ref()?)));
+        let cluster = FinalCluster::new(&self.plan, views.collect());
+        let found = [cluster.different_owners(), cluster.no_owner()];
+        for (cause, node, what) in found.into_iter().flatten().chain(cluster.unreported()) {
+            let why =
+                format!("{what} No fault, command or change of slots had occurred since {since}.");
+            let found = RawFinding::of_nodes(cause, ending.at, why).about(node);
+            findings.add(cause, || found.during(since, ending.at));
+        }
+    }
+}
+
+/// The cause of a finding, its node and its first sentence.
+type Inconsistency = (Cause, Option<NodeId>, String);
+
+/// The views of the running nodes.
+struct FinalCluster<'a> {
+    plan: &'a Plan,
+    views: Vec<(NodeId, &'a SlotView)>,
+    /// All slots, split so that no view or listing changes within a range.
+    ranges: Vec<SlotRange>,
+}
+
+/// Returns the nodes under which `listing` has the slots of `range`.
+fn listed(listing: &SlotListing, range: SlotRange) -> impl Iterator<Item = NodeId> {
+    let has = move |own: &SlotRange| (own.first..=own.last).contains(&range.first);
+    listing
+        .iter()
+        .filter_map(move |(own, node)| has(own).then_some(*node))
+}
+
+fn describe(SlotRange { first, last }: SlotRange) -> String {
+    if first == last {
+        format!("slot {}", first.0)
+    } else {
+        format!("slots {}-{}", first.0, last.0)
+    }
+}
+
+impl<'a> FinalCluster<'a> {
+    fn new(plan: &'a Plan, views: Vec<(NodeId, &'a SlotView)>) -> FinalCluster<'a> {
+        let listings = views.iter().flat_map(|(_, view)| {
+            let replies = view.listings.iter().map(|(_, listing)| listing);
+            replies.chain([&view.owners]).flatten()
+        });
+        let initial = plan
+            .cluster
+            .iter()
+            .flat_map(|cluster| cluster.slots.iter().flatten());
+        let ends = listings
+            .map(|(range, _)| (range.first, range.last))
+            .chain(initial.copied());
+        let starts = ends.flat_map(|(first, last)| [first.0, last.0.saturating_add(1)]);
+        let starts: BTreeSet<u16> = starts.chain([0, HASH_SLOTS]).collect();
+        let ranges = starts.iter().zip(starts.iter().skip(1));
+        let ranges = ranges.map(|(first, next)| SlotRange {
+            first: HashSlot(*first),
+            last: HashSlot(next - 1),
+        });
+        FinalCluster {
+            plan,
+            ranges: ranges.collect(),
+            views,
+        }
+    }
+
+    /// Finds a node that contradicts another one about that node's own slots.
+    fn different_owners(&self) -> Option<Inconsistency> {
+        let views = &self.views;
+        let mut pairs = views
+            .iter()
+            .flat_map(|one| views.iter().map(move |other| (one, other)));
+        pairs.find_map(|(&(node, own), &(observer, theirs))| {
+            let both_know =
+                |node: NodeId| own.known.contains(&node) && theirs.known.contains(&node);
+            let is_running = |node: NodeId| views.iter().any(|(running, _)| *running == node);
+            self.ranges.iter().find_map(|range| {
+                let [says, heard] = [own, theirs].map(|view| listed(&view.owners, *range).next());
+                // Only an owner announces its slots, so nobody can learn of one that is dead.
+                let should_agree = [says, heard].contains(&Some(node))
+                    && [says, heard, Some(observer)]
+                        .into_iter()
+                        .flatten()
+                        .all(both_know)
+                    && says.is_none_or(is_running);
+                (says != heard && should_agree).then(|| {
+                    let name = |node: Option<NodeId>| {
+                        node.map_or("no node", |node| self.plan.node_name(node))
+                    };
+                    let what = format!(
+                        "{} has {} as the owner of {}, but {} has {}.",
+                        name(Some(node)),
+                        name(says),
+                        describe(*range),
+                        name(Some(observer)),
+                        name(heard)
+                    );
+                    (Cause::DifferentOwners, Some(observer), what)
+                })
+            })
+        })
+    }
+
+    /// Finds slots that every node has lost.
+    fn no_owner(&self) -> Option<Inconsistency> {
+        let cluster = self.plan.cluster.as_ref()?;
+        let unassigns = (self.plan.operators_commands())
+            .any(|command| command.kind() == CommandKind::ClusterForget)
+            || self.plan.real.commands.iter().any(|raw| raw.is("CLUSTER"));
+        if unassigns {
+            return None;
+        }
+        self.ranges.iter().find_map(|range| {
+            let first = cluster.initial_owner(range.first)?;
+            let views = self
+                .views
+                .iter()
+                .filter(|(_, view)| view.known.contains(&first));
+            let mut views = views.peekable();
+            let is_lost = views.peek().is_some()
+                && views.all(|(_, view)| listed(&view.owners, *range).next().is_none());
+            is_lost.then(|| {
+                let (range, first) = (describe(*range), self.plan.node_name(first));
+                let what =
+                    format!("No node has an owner for {range}, which {first} had at the start.");
+                (Cause::NoOwner, None, what)
+            })
+        })
+    }
+
+    /// Finds the replies that omit slots of the node's own table.
+    fn unreported(&self) -> impl Iterator<Item = Inconsistency> {
+        self.views.iter().flat_map(move |&(node, view)| {
+            view.listings.iter().filter_map(move |(command, listing)| {
+                let (range, owner) = self.ranges.iter().find_map(|range| {
+                    let owner = listed(&view.owners, *range).next()?;
+                    (!listed(listing, *range).any(|node| node == owner)).then_some((*range, owner))
+                })?;
+                let what = format!(
+                    "{} on {} does not list {} under {}, the owner in its CLUSTER NODES.",
+                    command.name(),
+                    self.plan.node_name(node),
+                    describe(range),
+                    self.plan.node_name(owner)
+                );
+                Some((Cause::UnreportedSlots, Some(node), what))
+            })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_engine::Duration;
+    use rebound_scenario::results::CheckId;
+
+    use super::*;
+    use crate::check::Checks;
+    use crate::check::testing::{findings_at, shards};
+
+    /// Returns a table in which slot 0 belongs to `first`, and the others to `a`.
+    fn table(first: Option<u16>) -> SlotListing {
+        let range = |first, last| SlotRange {
+            first: HashSlot(first),
+            last: HashSlot(last),
+        };
+        let first = first.map(|node| (range(0, 0), NodeId(node)));
+        first
+            .into_iter()
+            .chain([(range(1, HASH_SLOTS - 1), NodeId(0))])
+            .collect()
+    }
+
+    /// Judges a cluster in which `a` and `b` run and have these owners of slot 0.
+    fn judged(
+        owners: [Option<u16>; 2],
+        seconds: u64,
+        change: impl Fn(&mut SlotView),
+    ) -> Vec<String> {
+        let mut checks = Checks::new(&shards("[]"), |check| check == CheckId::InconsistentSlots);
+        for (node, owner) in (0..).map(NodeId).zip(owners) {
+            let mut view = SlotView {
+                known: (0..6).map(NodeId).collect(),
+                owners: table(owner),
+                listings: Vec::new(),
+            };
+            change(&mut view);
+            checks.inspection(node).slots = Some(view);
+        }
+        findings_at(checks, Time::ZERO + Duration::secs(seconds))
+    }
+
+    #[test]
+    fn nodes_must_agree_once_they_have_had_the_time() {
+        let found = judged([Some(1), Some(0)], 20, |_| {});
+        assert!(
+            found[0].starts_with("a has b as the owner of slot 0, but b has a."),
+            "{found:?}"
+        );
+        assert!(judged([Some(1), Some(0)], 16, |_| {}).is_empty());
+        assert!(judged([Some(1), Some(1)], 20, |_| {}).is_empty());
+    }
+
+    #[test]
+    fn nodes_need_not_agree_on_what_they_cannot_hear() {
+        assert!(
+            judged([Some(2), Some(0)], 20, |_| {}).is_empty(),
+            "c is dead"
+        );
+        let forget_b = |view: &mut SlotView| view.known.retain(|node| *node != NodeId(1));
+        assert!(judged([Some(0), Some(1)], 20, forget_b).is_empty());
+    }
+
+    #[test]
+    fn a_slot_must_keep_an_owner_and_be_reported() {
+        assert!(judged([None, None], 20, |_| {})[0].starts_with("No node has an owner for slot 0"));
+        let replies = |view: &mut SlotView| {
+            view.listings = vec![
+                (CommandKind::ClusterSlots, table(Some(0))),
+                (CommandKind::ClusterShards, table(None)),
+            ];
+        };
+        let found = judged([Some(0), Some(0)], 20, replies);
+        assert_eq!(found.len(), 2);
+        assert!(
+            found[0].contains("SHARDS on a does not list slot 0 under a"),
+            "{found:?}"
+        );
+    }
+}

@@ -1,0 +1,133 @@
+//! `overstated-wait`: `WAIT` counted more replicas than had the connection's last `SET`.
+
+use std::sync::Arc;
+
+use super::event_kind::{EventKind, EventKinds};
+use super::primaries::NodeAvailability;
+use super::prose::join_with_and;
+use super::{Check, CheckState, Findings, RawFinding, RunEnd};
+use crate::inspection::WaitReply;
+use crate::trace::Event;
+use rebound_engine::{Time, memory};
+use rebound_scenario::results::Cause;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{CommandKind, NodeId};
+
+pub(super) struct OverstatedWait {
+    plan: Arc<Plan>,
+    /// The times at which nodes died, or changed their role or link.
+    changes: Vec<(Time, NodeId)>,
+}
+
+impl Check for OverstatedWait {
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
+
+    fn new(plan: &Arc<Plan>) -> OverstatedWait {
+        OverstatedWait {
+            plan: Arc::clone(plan),
+            changes: Vec::new(),
+        }
+    }
+
+    fn applies_to(plan: &Plan) -> bool {
+        !plan.real.commands.is_empty()
+            || (plan.operators_commands()).any(|command| command.kind() == CommandKind::Wait)
+    }
+
+    fn memory(&self) -> u64 {
+        memory::of_list::<(Time, NodeId)>(self.changes.len())
+    }
+
+    fn observe(&mut self, now: Time, event: &Event, _: &CheckState, _: &mut Findings) {
+        if let Some((node, _)) = NodeAvailability::after(event) {
+            self.changes.push((now, node));
+        }
+    }
+
+    fn end(&mut self, _: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        for (node, inspection) in state.inspections() {
+            for wait in &inspection.waits {
+                if let Some(found) = self.judge(node, wait, state) {
+                    findings.add(found.cause, || found);
+                }
+            }
+        }
+    }
+}
+
+impl OverstatedWait {
+    fn judge(&self, primary: NodeId, wait: &WaitReply, state: &CheckState) -> Option<RawFinding> {
+        // A node that has changed since the write may have acknowledged it and then lost it.
+        let has_changed = |node: NodeId| {
+            let mut changes = self.changes.iter();
+            changes.any(|(at, of)| *of == node && (wait.written_at..=wait.at).contains(at))
+        };
+        // If the primary has another value, so may a replica that is ahead of the write.
+        if has_changed(primary) || wait.lacking.contains(&primary) {
+            return None;
+        }
+        let shards = state.primaries.shards();
+        let (lacking, others): (Vec<NodeId>, Vec<NodeId>) = shards
+            .nodes_before(wait.at, shards.before(wait.at, primary))
+            .filter(|node| *node != primary)
+            .partition(|node| wait.lacking.contains(node) && !has_changed(*node));
+        if lacking.is_empty() || wait.replicas as usize <= others.len() {
+            return None;
+        }
+        let lacking: Vec<&str> = lacking
+            .iter()
+            .map(|node| self.plan.node_name(*node))
+            .collect();
+        let why = format!(
+            "{} answered WAIT with {} at {}, but at most {} of its replicas had the SET of key {} \
+             that it had acknowledged at {}: {} did not.",
+            self.plan.node_name(primary),
+            wait.replicas,
+            wait.at,
+            others.len(),
+            wait.key,
+            wait.written_at,
+            join_with_and(&lacking)
+        );
+        let found = RawFinding::of_nodes(Cause::ReplicaLacksWrite, wait.at, why);
+        Some(found.about(primary).during(wait.written_at, wait.at))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_scenario::results::CheckId;
+
+    use super::*;
+    use crate::check::Checks;
+    use crate::check::testing::{crashed, findings_at, shards};
+
+    /// Judges a reply of 1 by `a` at time 20, for a write at time 10.
+    fn judged(lacking: &[u16], replica_died_at: Option<u64>) -> Vec<String> {
+        let plan =
+            shards(r#"[{"at": "1s", "do": {"command": {"node": "a", "run": ["WAIT 1 0"]}}}]"#);
+        let mut checks = Checks::new(&plan, |check| check == CheckId::OverstatedWait);
+        if let Some(at) = replica_died_at {
+            checks.observe(Time(at), &crashed(3).event);
+        }
+        let mut wait = WaitReply::new(Time(20), 1, "5".into(), Time(10));
+        wait.lacking = lacking.iter().copied().map(NodeId).collect();
+        checks.inspection(NodeId(0)).waits.push(wait);
+        findings_at(checks, Time(30))
+    }
+
+    #[test]
+    fn only_a_replica_that_never_had_the_write_counts_against_the_reply() {
+        let found = judged(&[3], None);
+        assert!(
+            found[0].contains("at most 0 of its replicas") && found[0].ends_with("a2 did not.")
+        );
+        assert_eq!(judged(&[3], Some(5)).len(), 1);
+        assert!(
+            judged(&[3], Some(15)).is_empty(),
+            "it may have lost the write"
+        );
+        assert!(judged(&[1, 2, 4, 5], None).is_empty(), "other shards");
+        assert!(judged(&[0, 3], None).is_empty(), "the key was overwritten");
+    }
+}

@@ -1,0 +1,132 @@
+//! The state of nodes that some checks need and that the trace lacks.
+//!
+//! The world reads it from the model's servers, and `rebound-host` asks real ones. Both only collect
+//! facts, so one check judges both.
+
+use rebound_engine::Time;
+use rebound_server::valkey::{CommandKind, NodeId, SlotRange};
+
+/// The facts that were collected about one node.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct NodeInspection {
+    /// Its data at the end, if it is a replica at the replication ID and offset of its primary.
+    pub data: Option<DataComparison>,
+    /// Its view of the cluster at the end, if it is running.
+    pub slots: Option<SlotView>,
+    /// Its replies to the operator's `WAIT` that counted at least one replica.
+    pub waits: Vec<WaitReply>,
+    /// Its replies to raw commands, in order.
+    pub replies: Vec<RawReply>,
+}
+
+/// The comparison of a replica's keys with those of its primary.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct DataComparison {
+    /// The primary.
+    pub primary: NodeId,
+    /// The replication offset of both.
+    pub offset: u64,
+    /// The keys that differ.
+    pub differences: Vec<KeyDifference>,
+}
+
+impl DataComparison {
+    /// Creates a comparison.
+    pub fn new(primary: NodeId, offset: u64, differences: Vec<KeyDifference>) -> DataComparison {
+        DataComparison {
+            primary,
+            offset,
+            differences,
+        }
+    }
+}
+
+/// A key whose value differs between a replica and its primary.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct KeyDifference {
+    /// The key, as a finding names it.
+    pub key: String,
+    /// A short description of the primary's value, or `None` if it lacks the key.
+    pub at_primary: Option<String>,
+    /// The same for the replica.
+    pub at_replica: Option<String>,
+}
+
+impl KeyDifference {
+    /// Creates a difference from the values at the primary and at the replica.
+    pub fn new(key: String, [at_primary, at_replica]: [Option<String>; 2]) -> KeyDifference {
+        KeyDifference {
+            key,
+            at_primary,
+            at_replica,
+        }
+    }
+}
+
+/// Ranges of slots, each with a node. A range is repeated if it is listed under several nodes.
+pub type SlotListing = Vec<(SlotRange, NodeId)>;
+
+/// A node's view of its cluster.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct SlotView {
+    /// The nodes that it knows, including itself.
+    pub known: Vec<NodeId>,
+    /// The owners of slots, as in `CLUSTER NODES`.
+    pub owners: SlotListing,
+    /// The replies to `CLUSTER SLOTS` and `CLUSTER SHARDS`. The model derives both from `owners`,
+    /// so only real servers have any.
+    pub listings: Vec<(CommandKind, SlotListing)>,
+}
+
+/// A reply to `WAIT`, with the nodes that lacked the connection's last `SET` at that moment.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct WaitReply {
+    /// The time of the reply.
+    pub at: Time,
+    /// The number of replicas that it reported.
+    pub replicas: u32,
+    /// The key of the `SET`.
+    pub key: String,
+    /// The time at which the `SET` was acknowledged.
+    pub written_at: Time,
+    /// The nodes that were not running or did not have the value. It includes the node itself if
+    /// the value had been replaced.
+    pub lacking: Vec<NodeId>,
+}
+
+impl WaitReply {
+    /// Creates a reply for which no node is known to lack the write.
+    pub fn new(at: Time, replicas: u32, key: String, written_at: Time) -> WaitReply {
+        WaitReply {
+            at,
+            replicas,
+            key,
+            written_at,
+            lacking: Vec::new(),
+        }
+    }
+}
+
+/// A real server's reply to a command of a `send` step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RawReply {
+    /// The time of the reply.
+    pub at: Time,
+    /// The command's index in `RealServerPlan::commands`.
+    pub command: u32,
+    /// The error, without its `-`.
+    pub error: Option<String>,
+}
+
+impl RawReply {
+    /// Creates a reply.
+    pub fn new(at: Time, command: u32, error: Option<String>) -> RawReply {
+        RawReply { at, command, error }
+    }
+}

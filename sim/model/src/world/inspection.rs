@@ -1,0 +1,119 @@
+//! Collects the facts of [`crate::inspection`] from the world's nodes.
+
+use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Command, Dataset, LinkState, NodeId, Reply, Server, StoredValue};
+
+use super::nodes::NodeProcess;
+use super::{ActiveRun, WorldState};
+use crate::inspection::{DataComparison, KeyDifference, SlotView, WaitReply};
+
+impl ActiveRun<'_> {
+    /// Remembers an acknowledged `SET`, and looks for it on all nodes when `WAIT` is answered.
+    pub(super) fn inspect_operator_reply(
+        &mut self,
+        id: NodeId,
+        command: Command,
+        reply: Reply,
+        now: Time,
+    ) {
+        if let (Command::Set(key, _), Reply::Ok) = (command, reply) {
+            self.node(id).last_set = Some((key, now));
+        } else if let (Command::Wait { .. }, Reply::Int(replicas @ 1..)) = (command, reply)
+            && let Some((key, written_at)) = self.node(id).last_set
+        {
+            let state = &mut *self.state;
+            let mut wait = WaitReply::new(now, replicas, state.plan.names().key(key), written_at);
+            // Every `SET` of the operator stores this value.
+            let written = StoredValue::Text(rebound_server::valkey::WriteId::NONE);
+            let lacks = |node: &NodeProcess| !node.alive || node.server.data().get(key) != written;
+            let nodes = (0..).map(NodeId).zip(&state.nodes);
+            wait.lacking
+                .extend(nodes.filter_map(|(id, node)| lacks(node).then_some(id)));
+            state.recorder.checks.inspection(id).waits.push(wait);
+        }
+    }
+}
+
+impl WorldState {
+    /// Hands the checks the state of each node at the end of a run.
+    pub(super) fn inspect_nodes(&mut self) {
+        let checks = &mut self.recorder.checks;
+        if let Some(real) = &mut self.real {
+            for (id, node) in (0..).map(NodeId).zip(&mut real.finals) {
+                let inspection = checks.inspection(id);
+                inspection.data = node.inspection.data.take();
+                inspection.slots = node.inspection.slots.take();
+                inspection.waits = std::mem::take(&mut node.inspection.waits);
+            }
+            return;
+        }
+        let plan = &*self.plan;
+        let nodes = (0..).map(NodeId).zip(&self.nodes);
+        for (id, node) in nodes.filter(|(_, node)| node.alive) {
+            let inspection = checks.inspection(id);
+            if plan.checks.diverged_replica.enabled {
+                inspection.data = compare_with_primary(plan, &node.server, &self.nodes);
+            }
+            if plan.checks.inconsistent_slots.enabled && plan.cluster.is_some() {
+                inspection.slots = Some(SlotView {
+                    known: (plan.buses())
+                        .filter(|other| *other == id || node.server.knows_node(*other))
+                        .collect(),
+                    owners: node.server.slot_owners(),
+                    listings: Vec::new(),
+                });
+            }
+        }
+    }
+}
+
+fn compare_with_primary(
+    plan: &Plan,
+    replica: &Server,
+    nodes: &[NodeProcess],
+) -> Option<DataComparison> {
+    if replica.replication_status().link != LinkState::Up {
+        return None;
+    }
+    // The replication ID also identifies a primary that is reached through a name or a chain.
+    let position = |server: &Server| (server.replids().0, server.offset());
+    let (id, primary) = (0..).map(NodeId).zip(nodes).find(|(_, node)| {
+        node.alive && node.server.primary().is_none() && position(&node.server) == position(replica)
+    })?;
+    let both = [primary.server.data(), replica.data()];
+    let only_at_replica = (both[1].keys()).filter(|key| both[0].get(*key) == StoredValue::Absent);
+    let differences = (both[0].keys().chain(only_at_replica))
+        .filter(|key| value(both[0], *key) != value(both[1], *key))
+        .map(|key| {
+            KeyDifference::new(
+                plan.names().key(key),
+                both.map(|data| describe(value(data, key))),
+            )
+        });
+    Some(DataComparison::new(
+        id,
+        replica.offset(),
+        differences.collect(),
+    ))
+}
+
+/// Returns a key's value. A list has its length in place of its index, which is local to a dataset.
+fn value(data: &Dataset, key: u32) -> StoredValue {
+    let value = data.get(key);
+    if matches!(value, StoredValue::List(_)) {
+        StoredValue::List(data.list_len(key) as u32)
+    } else {
+        value
+    }
+}
+
+fn describe(value: StoredValue) -> Option<String> {
+    match value {
+        StoredValue::Absent => None,
+        StoredValue::Text(write) => Some(format!("\"{}\"", write.payload())),
+        StoredValue::Number(number) => Some(format!("\"{number}\"")),
+        StoredValue::List(length) => Some(format!("a list of length {length}")),
+        StoredValue::Stream(length) => Some(format!("a stream of length {length}")),
+    }
+}
