@@ -110,7 +110,8 @@ pub(super) fn problem(
     let process = |process| names.party(process);
     match problem {
         TimelineStepProblem::RawError(by, error) => {
-            format!("{} answered \"{}\".", process(by), raw_errors[error])
+            let error = raw_errors[error].trim_end_matches('.');
+            format!("{} answered \"{error}\".", process(by))
         }
         TimelineStepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
         TimelineStepProblem::NotReached => "The run ended before the step was due.".to_owned(),
