@@ -16,7 +16,7 @@ config: {repl-timeout: 60, requirepass: hunter2, masterauth: hunter2}
 nodes:
   - name: '[2001:db8::1]:7000'
   - {name: '10.0.0.1:7001', replica_of: '[2001:db8::1]:7000'}
-clients: [{name: app, count: 2, arrive: 0, policy: Warm}]
+clients: [{name: app, count: 2, arrive: 0, policy: Warm, workload: {mix: {get: 1}}}]
 timeline:
   - at: 50 ms
     do: {command: {node: '[2001:db8::1]:7000', run: [FAILOVER TO 10.0.0.1 7001]}}
@@ -161,7 +161,7 @@ fn names_stay_text_in_diagrams_tables_and_file_names() {
     assert!(output(&format!("{compare} csv")).contains(&cell));
     assert!(output(&format!("{compare} markdown")).contains("=a &lt;b&gt;&amp;"));
     output("report own/s");
-    let page = lab.shell("cat a--b*.html").stdout;
+    let page = lab.shell("cat reports/out/a--b*.html").stdout;
     assert!(page.contains("=a &lt;b&gt;") && !page.contains("a <b>"));
     assert!(!page.contains("hunter2"));
 }
