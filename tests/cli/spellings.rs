@@ -56,7 +56,7 @@ fn standard_input_is_a_scenario() {
 #[test]
 fn shards_and_their_commands_keep_the_overrides() {
     let lab = lab();
-    let set = "--set 'dial_timeout=2 s' --set 10.0.0.1:7001:hz=50 --set masterauth=hunter2";
+    let set = "--set 'linger=2 s' --set count=3 --set 10.0.0.1:7001:hz=50 --set masterauth=hunter2";
     for shard in [1, 2] {
         let options = format!("--seeds 2 --shard {shard}/2 --resume {shard}.json");
         lab.shell(&format!("rebound sweep own/s.yaml {set} {options}"));
