@@ -192,5 +192,6 @@ fn is_handshake(command: Command) -> bool {
             | Command::ReplConfCapa
             | Command::ReplConfVersion
             | Command::ReplConfCapaDualChannel
+            | Command::ReplNewline
     )
 }

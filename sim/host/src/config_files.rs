@@ -16,8 +16,12 @@ pub fn millis(span: Duration) -> u64 {
 /// Returns the settings of `config` that every node has. Redis 6.2 rejects those added in 7.0.
 pub fn node_settings(config: &Config, since_7_0: bool) -> Vec<String> {
     let all = Parameter::ALL.iter().filter(|key| !key.is_cluster_only());
-    let known = all.filter(|key| since_7_0 || **key != Parameter::ShutdownTimeout);
-    known.map(|key| key.directive(config)).collect()
+    let newer = [
+        Parameter::ShutdownTimeout,
+        Parameter::ReplDisklessSyncMaxReplicas,
+    ];
+    let known = all.filter(|key| since_7_0 || !newer.contains(key));
+    known.flat_map(|key| key.directives(config)).collect()
 }
 
 /// Returns the settings of `config` that a cluster node has in addition.
@@ -25,7 +29,7 @@ pub fn cluster_settings(config: &Config, since_valkey_8_1: bool) -> Vec<String> 
     let all = Parameter::ALL.iter().filter(|key| key.is_cluster_only());
     let known =
         all.filter(|key| since_valkey_8_1 || **key != Parameter::ClusterManualFailoverTimeout);
-    known.map(|key| key.directive(config)).collect()
+    known.flat_map(|key| key.directives(config)).collect()
 }
 
 /// Returns a shard's ID. Replicas of several failed primaries hold their elections in the order of

@@ -366,6 +366,50 @@ fn a_turn_whose_fan_out_exceeds_a_budget_ends_the_run() {
 }
 
 #[test]
+fn a_subscriber_that_receives_nothing_exceeds_its_output_buffer() {
+    let closed_at = |limit: &str| {
+        let (_, trace) = run(&format!(
+            r#""config": {{"value-size": "1mb", "client-output-buffer-limit": "{limit}"}},
+            "clients": [
+                {{"name": "writer", "workload": {{"mix": {{"publish": 1}}, "keys": 1,
+                    "pace": {{"closed": {{"workers": 1, "think": "100ms"}}}}}}}},
+                {{"name": "reader", "workload": {{"mix": {{"subscribe": 1}}, "keys": 1, "commands": 1}}}}],
+            "timeline": [{{"at": "2s", "do": {{"clog": {{"from": "reader", "to": "old", "lasts": "2s"}}}}}}],
+            "phases": {{"faults_until": "4s", "load_until": "5s"}}"#
+        ));
+        let is_full = |event| {
+            use rebound_sim::valkey::{ProcessEvent::OutputBufferFull, ServerEvent::Process};
+            matches!(event, Event::Node(_, Process(OutputBufferFull { .. })))
+        };
+        let record = trace.iter().find(|record| is_full(record.event));
+        record.map(|record| record.at.nanos() / 1_000_000_000)
+    };
+    // The socket takes 4 MB of the roughly 20 MB that are published during the fault.
+    assert!(matches!(closed_at("pubsub 8mb 0 0"), Some(2 | 3)));
+    assert_eq!(closed_at("pubsub 32mb 8mb 60"), None);
+}
+
+#[test]
+fn a_host_that_goes_down_loses_the_writes_since_the_last_fsync() {
+    let loses_writes = |fault: &str| {
+        let (report, _) = run(&format!(
+            r#""config": {{"appendonly": "yes", "appendfsync": "no"}},
+            "clients": [{{"name": "app"}}],
+            "timeline": [{{"at": "1s", "do": {fault}}}],
+            "phases": {{"faults_until": "2s", "load_until": "3s"}}"#
+        ));
+        let mut checks = report.findings.iter().map(|finding| finding.check);
+        checks.any(|check| check == rebound_sim::results::CheckId::LostWrite)
+    };
+    assert!(!loses_writes(
+        r#"{"crash": {"node": "old", "restart_after": "100ms"}}"#
+    ));
+    assert!(loses_writes(
+        r#"{"host_down": {"node": "old", "lasts": "100ms"}}"#
+    ));
+}
+
+#[test]
 fn keepalive_frees_a_client_that_is_blocked_on_a_rebooted_host() {
     let unfinished = |policy: &str| {
         let (report, _) = run(&format!(

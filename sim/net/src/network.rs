@@ -214,6 +214,15 @@ impl<M: Copy> Network<M> {
         })
     }
 
+    /// Returns the number of messages that `side` has sent and that have not arrived. It counts
+    /// them one by one.
+    pub fn undelivered(&self, conn: ConnId, side: ConnectionSide) -> u64 {
+        self.live(conn).map_or(0, |index| {
+            let pipe = &self.connections[index].pipes[side.sends().index()];
+            pipe.iter(&self.items).count() as u64
+        })
+    }
+
     /// Closes `side` with a FIN, which arrives after all sent data. Nothing more is delivered to
     /// `side`. During the handshake this aborts.
     pub fn close<E: Copy + From<NetEvent>>(

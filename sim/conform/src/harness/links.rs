@@ -204,7 +204,10 @@ impl Harness {
         message: Message,
     ) {
         if let Message::Request(request) = message
-            && !matches!(request.command, Command::ReplConfAck(_))
+            && !matches!(
+                request.command,
+                Command::ReplConfAck(_) | Command::ReplNewline
+            )
         {
             let name = if let Command::Psync { failover: true, .. } = request.command {
                 "PSYNC FAILOVER".to_owned()

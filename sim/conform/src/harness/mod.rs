@@ -202,6 +202,19 @@ impl Harness {
         });
     }
 
+    /// Kills a node's process and discards the writes that have not reached its disk.
+    pub fn lose_power(&mut self, node: NodeId) {
+        self.kill(node);
+        self.nodes[usize::from(node.0)]
+            .server
+            .lose_page_cache(self.now);
+    }
+
+    /// Makes a node follow the rules of another version.
+    pub fn install(&mut self, node: NodeId, version: &str) {
+        self.nodes[usize::from(node.0)].behaviour = behaviour(version);
+    }
+
     /// Kills a node's process, which closes its connections.
     pub fn kill(&mut self, node: NodeId) {
         let index = usize::from(node.0);

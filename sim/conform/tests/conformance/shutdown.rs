@@ -124,3 +124,19 @@ fn a_shutdown_with_failover_hands_over_at_once() {
     assert_eq!(ended(&harness), Some(0));
     assert!(harness.is_primary(d));
 }
+
+#[test]
+fn a_demotion_unblocks_a_waiting_shutdown_which_continues() {
+    let mut harness = Harness::new("8.1.1", 2);
+    harness.hold(B, A, true);
+    let (client, admin) = (harness.connect(A), harness.connect(A));
+    assert_eq!(put(&mut harness, client, 1), Some(Reply::Ok));
+    assert_eq!(harness.ask(client, SHUTDOWN), None);
+    let elsewhere = harness.address("elsewhere", 6379);
+    harness.ask(admin, Command::ReplicaOf(Some(elsewhere)));
+    let unblocked = Reply::Error(ErrorKind::Unblocked);
+    assert_eq!(harness.reply(client), Some(unblocked));
+    assert!(!harness.is_open(client));
+    harness.advance(Duration::secs(11));
+    assert_eq!(ended(&harness), Some(1));
+}

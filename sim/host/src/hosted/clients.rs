@@ -115,6 +115,7 @@ fn operation(command: Command) -> Option<ReplOp> {
 /// Returns the words of a client's command at time `now`.
 fn words(
     plan: &Plan,
+    value_size: usize,
     now: Time,
     PendingRequest {
         request: asked,
@@ -141,6 +142,19 @@ fn words(
         words.push(value(write));
     } else if let Command::Publish(_) = command {
         words[2] = message.0.to_string();
+    }
+    let has_value = matches!(
+        command,
+        Command::Set(..)
+            | Command::LPush(..)
+            | Command::RPush(..)
+            | Command::XAdd(..)
+            | Command::Publish(_)
+            | Command::Script(Script::Set(_), _)
+    );
+    if let Some(last) = words.last_mut().filter(|_| has_value) {
+        // With leading zeros it is still the same number.
+        last.insert_str(0, &"0".repeat(value_size.saturating_sub(last.len())));
     }
     Some(words)
 }
@@ -264,13 +278,14 @@ impl RealServerDeployment {
             return Some(external.request_bytes(request));
         }
         let connection = self.clients.get_mut(&socket)?;
-        let process = self.servers[owner(socket)].process.as_mut()?;
+        let server = &mut self.servers[owner(socket)];
+        let (process, value_size) = (server.process.as_mut()?, server.config.value_size as usize);
         self.messages += u32::from(matches!(request.command, Command::Publish(_)));
         let pending = PendingRequest {
             request,
             message: MessageId(self.messages),
         };
-        let bytes = encode(&words(&self.plan, context.now, pending)?);
+        let bytes = encode(&words(&self.plan, value_size, context.now, pending)?);
         connection.pending.push_back(Some(pending));
         connection.unread += bytes.len();
         process.open_writes += usize::from(can_write(request.command));

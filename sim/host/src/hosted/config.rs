@@ -17,6 +17,8 @@ pub(super) const CONFIG_FILE: &str = "server.conf";
 
 /// From this duration on, a scenario expects a loading server to answer `-LOADING`.
 pub(super) const SLOW_LOAD: Duration = Duration::millis(50);
+/// From this duration on, a snapshot is sent while it is written.
+pub(super) const SLOW_SAVE: Duration = Duration::secs(1);
 /// A loading server serves its clients after each this many bytes of the snapshot.
 const LOAD_STEP: u64 = 4_096;
 
@@ -37,14 +39,21 @@ fn quoted(text: &str) -> String {
     format!("\"{}\"", text.bytes().map(escape).collect::<String>())
 }
 
-/// Returns the size of the padding that each snapshot needs, if loading is meant to be slow.
+/// Returns the size of the padding that each snapshot needs, if loading or saving is meant to be
+/// slow.
 ///
 /// The clients' keys fill less than one [`LOAD_STEP`], so without padding a server would not answer
-/// at all while it loads. With it, the server answers about every 20 ms.
+/// at all while it loads. With it, the server answers about every 20 ms. A slow snapshot sends a
+/// part of the padding about every 320 ms, so that the replica does not time out.
 pub(super) fn padding_bytes(plan: &Plan) -> Option<u64> {
-    let loads =
-        (plan.nodes.iter()).flat_map(|node| [node.config.dataset_load, node.config.snapshot_load]);
-    let longest = loads.max().filter(|longest| *longest >= SLOW_LOAD)?;
+    let spans = plan.nodes.iter().flat_map(|node| {
+        let config = &node.config;
+        let slow_save = Some(config.snapshot_save).filter(|save| *save >= SLOW_SAVE);
+        [config.dataset_load, config.snapshot_load]
+            .into_iter()
+            .chain(slow_save)
+    });
+    let longest = spans.max().filter(|longest| *longest >= SLOW_LOAD)?;
     Some((millis(longest) / 20).clamp(16, 4_096) * LOAD_STEP)
 }
 
@@ -103,14 +112,16 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
         ..own.config.clone()
     };
     let mut lines = node_settings(&config, binary.is_at_least(7, 0));
-    // A save point that never comes due still makes `SHUTDOWN` save, as the model does.
-    let never_due = "save 86400 1000000000";
-    let persistence: &[&str] = match config.persistence {
-        Persistence::None => &["save \"\""],
-        Persistence::LastSync => &[never_due],
-        Persistence::Everything => &[never_due, "appendonly yes", "appendfsync always"],
-    };
-    lines.extend(persistence.iter().map(|line| (*line).to_owned()));
+    if config.save.is_none() {
+        lines.push("save \"\"".to_owned());
+        if config.persistence != Persistence::None {
+            // A save point that never comes due still makes `SHUTDOWN` save, as the model does.
+            lines.push("save 86400 1000000000".to_owned());
+        }
+    }
+    if config.persistence == Persistence::Everything {
+        lines.extend(["appendonly yes", "appendfsync always"].map(str::to_owned));
+    }
     for (name, on) in [
         ("requirepass", config.requirepass),
         ("masterauth", config.primaryauth),

@@ -14,7 +14,7 @@ use rebound_sim::valkey::{CommandKind, ErrorKind, ProcessEvent, Reply, ServerEve
 
 use super::addresses;
 use super::clients::{EventLoopReplies, translate};
-use super::config::SLOW_LOAD;
+use super::config::{SLOW_LOAD, SLOW_SAVE, padding_bytes};
 use super::deployment::RealServerDeployment;
 use super::log::{self, LogLine};
 use super::operator::{OperatorCommand, OperatorSession};
@@ -165,6 +165,9 @@ impl RealServerDeployment {
         } else {
             Duration::ZERO
         };
+        process.machine.child_output = (process.machine.fork_delay >= SLOW_SAVE)
+            .then(|| padding_bytes(plan))
+            .flatten();
         let load = match process.monitor.status {
             None => server.config.dataset_load,
             // A primary reads a snapshot only to send it.

@@ -169,7 +169,11 @@ impl EmulatedMachine {
                 } else {
                     ServerProcessActivity::Wrote
                 };
-                Ok(self.after(delays(activity(&name)), 0))
+                let mut delay = delays(activity(&name));
+                if call.number == request::FILE_RENAME {
+                    delay = delay.max(self.child_time_left(pid));
+                }
+                Ok(self.after(delay, 0))
             }
             request::KILLED => Ok(self.exit(pid, ProcessExit::Signal(first as i32))),
             request::EXHAUSTED => {
@@ -178,6 +182,23 @@ impl EmulatedMachine {
             request::THREAD_RETURNED => unsupported("exit (of a single thread)"),
             number => unsupported(format!("number {number}")),
         }
+    }
+
+    /// Returns the time until the process `pid` is due to finish, if it is a forked child.
+    fn child_time_left(&self, pid: u32) -> Duration {
+        if pid == self.server_pid {
+            return Duration::ZERO;
+        }
+        Duration(self.child_deadline.saturating_sub(self.clock()))
+    }
+
+    /// Completes a write of `bytes` to a pipe or socket. A forked child waits for their share of
+    /// `fork_delay`.
+    pub(super) fn finish_write(&self, pid: u32, bytes: usize) -> SyscallOutcome {
+        let share = self
+            .child_output
+            .map_or(0, |total| self.fork_delay.as_nanos() / total * bytes as u64);
+        self.after(Duration(share).min(self.child_time_left(pid)), bytes as i64)
     }
 
     /// Returns `result` to the calling thread after `delay`.
@@ -271,7 +292,11 @@ impl EmulatedMachine {
         let (pid, slot) = (self.last_pid, self.free_slot()?);
         self.processes
             .insert(pid, SandboxedServerProcess::attach(real_pid, descriptors)?);
-        let starts = self.clock() + self.fork_delay.as_nanos();
+        self.child_deadline = self.clock() + self.fork_delay.as_nanos();
+        let starts = match self.child_output {
+            Some(_) => self.clock(),
+            None => self.child_deadline,
+        };
         self.threads[slot] = Some(Thread::new(pid, ThreadWait::Done(0), starts));
         Ok(SyscallOutcome::Return(pid.into()))
     }

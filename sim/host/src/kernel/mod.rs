@@ -137,6 +137,12 @@ pub(crate) struct EmulatedMachine {
     code_address: u64,
     /// The delay before a forked child runs.
     pub(crate) fork_delay: Duration,
+    /// The bytes that a forked child is expected to produce, if it is to spread its work over
+    /// `fork_delay`. It then starts at once, writes to pipes at that rate, and renames its file at
+    /// the end.
+    pub(crate) child_output: Option<u64>,
+    /// The time at which the latest forked child is due to finish.
+    child_deadline: u64,
     /// Turns off the real-time limits, because a debugger may stop the server.
     pub(crate) debugged: bool,
 }
@@ -164,6 +170,8 @@ impl EmulatedMachine {
             logged_bytes: 0,
             code_address: 0,
             fork_delay: Duration::ZERO,
+            child_output: None,
+            child_deadline: 0,
             debugged: false,
         };
         let hello = machine.await_call(None)?;

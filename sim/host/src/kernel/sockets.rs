@@ -225,7 +225,8 @@ impl EmulatedMachine {
             return self.block_on(id, WRITABLE, Errno::AGAIN);
         }
         let bytes = self.gather(pid, number, arguments)?;
-        Ok(SyscallOutcome::Return(self.files.write(id, &bytes)? as i64))
+        let written = self.files.write(id, &bytes)?;
+        Ok(self.finish_write(pid, written))
     }
 
     fn read_address(&mut self, pid: u32, address: u64) -> Result<SocketAddrV4, SyscallError> {

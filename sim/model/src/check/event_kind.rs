@@ -3,7 +3,7 @@
 use crate::trace::Event;
 use rebound_client::ClientEvent;
 use rebound_net::TcpEvent;
-use rebound_server::valkey::{Gate, GateVerdict, Message, ServerEvent};
+use rebound_server::valkey::{Gate, GateVerdict, Message, ProcessEvent, ServerEvent};
 
 /// A class of trace events. Most events are `Delivered` or `Gate`, and few checks need those.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -71,6 +71,7 @@ impl EventKind {
             ServerEvent::Role { .. } | ServerEvent::Failover { .. } | ServerEvent::Cluster(_) => {
                 EventKind::Nodes
             }
+            ServerEvent::Process(ProcessEvent::SnapshotRejected { .. }) => EventKind::Nodes,
             ServerEvent::Repeated { .. } => EventKind::Repeated,
             ServerEvent::Published { .. } => EventKind::PubSub,
             ServerEvent::Operator { .. } => EventKind::Control,

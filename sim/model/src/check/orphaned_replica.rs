@@ -11,7 +11,10 @@ use crate::check::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, LinkState, NodeId, ServerEvent};
+use rebound_server::valkey::{Addr, LinkState, NodeId, ProcessEvent, ServerEvent};
+
+/// The number of full resyncs that make a loop, if no fault or promotion lies between them.
+const RESYNC_LOOP: usize = 3;
 
 /// A replica's link to its primary.
 #[derive(Copy, Clone, Debug)]
@@ -21,6 +24,11 @@ struct UpstreamLink {
     since: Time,
     /// The time since which the link has not been up.
     down_since: Option<Time>,
+    state: LinkState,
+    /// The starts of the latest full resyncs, oldest first.
+    resyncs: [Option<Time>; RESYNC_LOOP],
+    /// The RDB version of the latest snapshot, if the replica could not load it.
+    rejected: Option<u8>,
 }
 
 pub(super) struct OrphanedReplica {
@@ -52,11 +60,25 @@ impl Check for OrphanedReplica {
             let slot = &mut self.links[usize::from(node.0)];
             let before = slot.filter(|before| Some(before.primary) == primary);
             let down_since = before.and_then(|before| before.down_since).unwrap_or(now);
+            let mut resyncs = before.map_or([None; RESYNC_LOOP], |before| before.resyncs);
+            if link == LinkState::Sync && before.is_none_or(|before| before.state != link) {
+                resyncs[0] = Some(now);
+                resyncs.rotate_left(1);
+            }
+            let rejected = before.and_then(|before| before.rejected);
             *slot = primary.map(|primary| UpstreamLink {
                 primary,
                 since: before.map_or(now, |before| before.since),
                 down_since: (link != LinkState::Up).then_some(down_since),
+                state: link,
+                resyncs,
+                rejected: rejected.filter(|_| link != LinkState::Up),
             });
+        } else if let Event::Node(node, ServerEvent::Process(event)) = *event
+            && let ProcessEvent::SnapshotRejected { rdb_version } = event
+            && let Some(link) = &mut self.links[usize::from(node.0)]
+        {
+            link.rejected = Some(rdb_version);
         }
     }
 
@@ -109,14 +131,22 @@ impl OrphanedReplica {
             (Cause::DeadPrimary, since, why)
         } else {
             let since = link.down_since?;
-            let could_sync_from = since.max(primary_since).max(self.last_fault);
+            let calm_since = primary_since.max(self.last_fault);
             let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
-            if end.since(could_sync_from) <= allowed + full_resync {
+            let reason = if let Some(version) = link.rejected {
+                format!(" It cannot load snapshots of RDB version {version}.")
+            } else if link.resyncs[0].is_some_and(|first| first >= calm_since) {
+                format!(
+                    " It started at least {RESYNC_LOOP} full resyncs without a fault between them."
+                )
+            } else if end.since(since.max(calm_since)) > allowed + full_resync {
+                String::new()
+            } else {
                 return None;
-            }
+            };
             let why = format!(
                 "{name} never finished syncing with {followed}: its link was not up from {since} \
-                 to the end of the run."
+                 to the end of the run.{reason}"
             );
             (Cause::NeverSynced, since, why)
         };

@@ -232,6 +232,7 @@ impl ActiveRun<'_> {
                     self.state.net.abort_all(sched, host, |_, _| {});
                 }
                 self.forget_process(id);
+                self.node(id).server.lose_page_cache(sched.now());
                 self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
             }
             TimelineAction::Restart(node) => self.restart(node, sched),

@@ -352,6 +352,12 @@ impl ActiveRun<'_> {
             "a process that is dead, stopped or busy has no turn"
         );
         let interrupted = std::mem::take(&mut node.interrupted);
+        let WorldState { nodes, net, .. } = &mut *self.state;
+        let NodeProcess { server, slots, .. } = &mut nodes[usize::from(id.0)];
+        server.measure_output_buffers(|slot| {
+            let conn = slots.get(slot.0 as usize).copied().flatten();
+            conn.map_or(0, |conn| net.undelivered(conn, ConnectionSide::Acceptor))
+        });
         let before = self.state.node_effects.len();
         let mut takes = self.with_turn(id, sched, |server, turn| {
             if interrupted {

@@ -175,6 +175,9 @@ fn node_obstacles(node: &NodePlan) -> Vec<String> {
     if config.persistence == Persistence::Everything {
         found.push("a killed server keeps only what it has saved".to_owned());
     }
+    if config.value_size > 0 {
+        found.push("value-size: live runs write short values".to_owned());
+    }
     for parameter in Parameter::ALL {
         if let Some(unit) = parameter.rounded_to(config) {
             let name = parameter.name();
@@ -244,6 +247,7 @@ mod tests {
             "primaryauth",
             "dual-channel-replication-enabled",
             "persistence",
+            "value-size",
         ];
         handled.extend(Parameter::ALL.iter().map(|parameter| parameter.name()));
         handled.extend(config.machine_times().map(|(name, _)| name));

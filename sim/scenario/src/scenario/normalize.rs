@@ -10,7 +10,9 @@ use super::error::FieldError;
 use super::json_path::{join, strip_key};
 use rebound_server::sentinel::SentinelRelease;
 use rebound_server::text::quoted;
-use rebound_server::valkey::{Behaviour, Config, ConfigSetting, Parameter, canonical_version};
+use rebound_server::valkey::{
+    Behaviour, Config, ConfigSetting, Parameter, canonical_version, parse_bytes,
+};
 
 type JsonObject = Map<String, Value>;
 
@@ -226,9 +228,10 @@ fn setting_value(parameter: Option<Parameter>, default: Option<&Value>, value: &
             _ => None,
         },
         Some(Value::Number(_)) => {
-            let is_size = parameter.is_some_and(|it| ConfigSetting::read(it, "1kb").is_ok());
+            // The only number that is not a parameter is `value-size`.
+            let is_size = parameter.is_none_or(|it| ConfigSetting::read(it, "1kb").is_ok());
             let number = if is_size {
-                bytes(&text)
+                parse_bytes(&text)
             } else {
                 text.parse().ok()
             };
@@ -245,22 +248,6 @@ fn setting_value(parameter: Option<Parameter>, default: Option<&Value>, value: &
     if let Some(converted) = converted {
         *value = converted;
     }
-}
-
-/// Parses a size like `memtoull` (8.0.1, util.c): `k` is 1000 and `kb` is 1024.
-fn bytes(text: &str) -> Option<u64> {
-    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let unit: u64 = match &*text[digits.len()..].to_ascii_lowercase() {
-        "" | "b" => 1,
-        "k" => 1_000,
-        "kb" => 1 << 10,
-        "m" => 1_000_000,
-        "mb" => 1 << 20,
-        "g" => 1_000_000_000,
-        "gb" => 1 << 30,
-        _ => return None,
-    };
-    digits.trim_end().parse::<u64>().ok()?.checked_mul(unit)
 }
 
 fn number_to_text(value: &mut Value) {

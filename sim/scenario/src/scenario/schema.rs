@@ -38,7 +38,7 @@ fn widen_config(config: &mut Value) {
         let is_parameter = Parameter::ALL.iter().any(|it| it.name() == key);
         if PASSWORD_SETTINGS.contains(&&*key) {
             widen(property, json!({"type": "string"}));
-        } else if property["type"] == "boolean" {
+        } else if property["type"] == "boolean" || property["type"][0] == "boolean" {
             widen(property, json!({"enum": ["yes", "no"]}));
         } else if property["type"] == "integer" {
             let size = "^[0-9]+ ?[kKmMgG]?[bB]?$";

@@ -428,6 +428,23 @@ pub enum ProcessEvent {
         /// The address with that name.
         name: Addr,
     },
+    /// The server closes a connection that has exceeded its `client-output-buffer-limit`.
+    OutputBufferFull {
+        /// The host of the replica or subscriber.
+        peer: HostId,
+        /// `true` for the hard limit, and `false` for the soft one.
+        hard: bool,
+    },
+    /// A replica cannot load its primary's snapshot, because it does not know the format.
+    SnapshotRejected {
+        /// The snapshot's RDB version.
+        rdb_version: u8,
+    },
+    /// A replica starts loading a snapshot while it arrives (`repl-diskless-load`).
+    LoadsFromSocket {
+        /// `true` if it serves its old data meanwhile. Otherwise it replies `-LOADING`.
+        serves_old_data: bool,
+    },
 }
 
 hashed!(enum ProcessEvent {
@@ -435,6 +452,9 @@ hashed!(enum ProcessEvent {
     WaitsToShutDown { replicas },
     ShutsDown { lagging },
     ReachedBy { name },
+    OutputBufferFull { peer, hard },
+    SnapshotRejected { rdb_version },
+    LoadsFromSocket { serves_old_data },
 });
 
 /// A trace event of a server.

@@ -45,6 +45,9 @@ pub use protocol::command::{
     PeerAction, SetSlot, Shutdown, UnblockReason, WriteEffect,
 };
 pub use protocol::config::{Config, ConfigSetting, Parameter, Persistence};
+pub use protocol::config_values::{
+    AppendFsync, DisklessLoad, OutputBufferLimits, SavePoints, parse_bytes,
+};
 pub use protocol::error::ErrorKind;
 pub use protocol::message::{
     BusKind, BusMessage, Encoding, FailoverState, LinkState, Message, PacketId, ReplicationStatus,

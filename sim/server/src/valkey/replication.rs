@@ -246,3 +246,21 @@ impl ReplOp {
 pub struct SnapshotId(pub u32);
 
 hashed!(struct SnapshotId(number));
+
+impl SnapshotId {
+    const PART: u32 = 1 << 31;
+
+    /// Returns the ID that stands for some of this snapshot's bytes, after which more follow.
+    pub(crate) const fn part(self) -> SnapshotId {
+        SnapshotId(self.0 | SnapshotId::PART)
+    }
+
+    /// Returns `true` if more bytes of the snapshot follow the message with this ID.
+    pub const fn is_part(self) -> bool {
+        self.0 >= SnapshotId::PART
+    }
+
+    pub(crate) const fn index(self) -> usize {
+        (self.0 & !SnapshotId::PART) as usize
+    }
+}

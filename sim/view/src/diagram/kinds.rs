@@ -40,7 +40,10 @@ fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (S
         Message::Request(request) => {
             if let Command::Psync { failover, .. } = request.command {
                 (StoryKind::Handshake, !failover && from_unlinked)
-            } else if matches!(request.command, Command::ReplConfAck(_)) {
+            } else if matches!(
+                request.command,
+                Command::ReplConfAck(_) | Command::ReplNewline
+            ) {
                 (StoryKind::Message, false)
             } else {
                 (StoryKind::Handshake, true)

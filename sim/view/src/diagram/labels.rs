@@ -62,6 +62,9 @@ pub(super) fn message(
         }
         Message::Stream(entry) => (stream(entry.op).to_owned(), look(ArrowStyle::Reply)),
         Message::Bytes { len, .. } => (format!("{len} bytes"), look(ArrowStyle::Reply)),
+        Message::Snapshot(id) if id.is_part() => {
+            ("snapshot part".to_owned(), look(ArrowStyle::Reply))
+        }
         Message::Snapshot(_) => ("a snapshot".to_owned(), look(ArrowStyle::Reply)),
         Message::Bus(bus) => (self::bus(bus.kind).to_owned(), ArrowStyle::Handshake),
     };
@@ -251,6 +254,9 @@ pub(super) fn process(what: ProcessEvent) -> String {
         ProcessEvent::WaitsToShutDown { .. } => "waits to shut down".to_owned(),
         ProcessEvent::ShutsDown { .. } => "shuts down".to_owned(),
         ProcessEvent::ReachedBy { .. } => "address now points here".to_owned(),
+        ProcessEvent::OutputBufferFull { .. } => "output buffer limit".to_owned(),
+        ProcessEvent::SnapshotRejected { rdb_version } => format!("rejects RDB {rdb_version}"),
+        ProcessEvent::LoadsFromSocket { .. } => "loads from the socket".to_owned(),
     }
 }
 

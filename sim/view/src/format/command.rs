@@ -22,6 +22,10 @@ impl Describe for Command {
             let gap = std::mem::replace(&mut separator, " ");
             match token {
                 CommandToken::Keywords(words) => append!(text, gap, words),
+                CommandToken::Text(value) if value.is_empty() || value.contains(' ') => {
+                    append!(text, " \"", value, "\"");
+                }
+                CommandToken::Text(value) => append!(text, gap, value),
                 CommandToken::Number(number) => append!(text, gap, number),
                 CommandToken::Key(key) => append!(text, " key:", key),
                 CommandToken::Channel(channel) => append!(text, " channel:", channel),
@@ -65,6 +69,7 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
             format!("{name} SLOTSRANGE {slots} NODE {}", names.node(to))
         }
         Command::ClusterSyncSlots(message) => sync_slots(message),
+        Command::ReplNewline => "a keepalive newline".to_owned(),
         Command::ReplConfAck(offset) => format!("REPLCONF ACK {offset}"),
         Command::Psync {
             replid: None,

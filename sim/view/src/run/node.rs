@@ -125,7 +125,7 @@ impl NodeView {
     /// Applies a process event. Returns `true` if the state changed.
     pub(super) fn on_process_event(&mut self, what: ProcessEvent) -> bool {
         match what {
-            ProcessEvent::Loads { .. } => {
+            ProcessEvent::Loads { .. } | ProcessEvent::LoadsFromSocket { .. } => {
                 self.loading = true;
                 true
             }
@@ -133,7 +133,10 @@ impl NodeView {
                 self.shuts_down = true;
                 true
             }
-            ProcessEvent::ShutsDown { .. } | ProcessEvent::ReachedBy { .. } => false,
+            ProcessEvent::ShutsDown { .. }
+            | ProcessEvent::OutputBufferFull { .. }
+            | ProcessEvent::SnapshotRejected { .. }
+            | ProcessEvent::ReachedBy { .. } => false,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Story sentences for process events: loading, shutdown and address changes.
+//! Story sentences for process events: loading, shutdown, output buffers and address changes.
 
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{LoadedFrom, ProcessEvent};
@@ -23,6 +23,22 @@ pub(super) fn event(names: DisplayNames<'_>, what: ProcessEvent) -> String {
         ProcessEvent::ReachedBy { name } => format!(
             "is the new target of {}; open connections stay",
             names.address(name)
+        ),
+        ProcessEvent::OutputBufferFull { peer, hard } => format!(
+            "disconnects {}, which has exceeded the {} client-output-buffer-limit",
+            names.host(peer),
+            if hard { "hard" } else { "soft" }
+        ),
+        ProcessEvent::SnapshotRejected { rdb_version } => {
+            format!("cannot load its primary's snapshot, which has RDB version {rdb_version}")
+        }
+        ProcessEvent::LoadsFromSocket { serves_old_data } => format!(
+            "loads its primary's snapshot from the socket; until then it {}",
+            if serves_old_data {
+                "serves its old data"
+            } else {
+                "answers -LOADING"
+            }
         ),
         ProcessEvent::ShutsDown { lagging } => match lagging {
             0 => "shuts down; all replicas have caught up".to_owned(),

@@ -278,6 +278,7 @@ impl Describe for Message {
                 }
             },
             Message::Bytes { len, .. } => append!(text, format::count(u64::from(len), "byte")),
+            Message::Snapshot(id) if id.is_part() => append!(text, "a part of a snapshot"),
             Message::Snapshot(_) => append!(text, "a snapshot"),
             Message::Bus(message) => append!(text, message.kind.name(), " on the cluster bus"),
         }
@@ -381,17 +382,16 @@ fn why_rejected(gate: Gate, error: ErrorKind) -> &'static str {
 pub(crate) fn is_handshake(message: Message) -> bool {
     match message {
         Message::Request(request) => {
-            !matches!(request.command, Command::ReplConfAck(_))
-                && matches!(
-                    request.command.kind(),
-                    CommandKind::Ping
-                        | CommandKind::ReplConf
-                        | CommandKind::Psync
-                        | CommandKind::Auth
-                )
+            !matches!(
+                request.command,
+                Command::ReplConfAck(_) | Command::ReplNewline
+            ) && matches!(
+                request.command.kind(),
+                CommandKind::Ping | CommandKind::ReplConf | CommandKind::Psync | CommandKind::Auth
+            )
         }
         Message::Reply { reply, .. } => reply != Reply::NewLine,
-        Message::Snapshot(_) => true,
+        Message::Snapshot(id) => !id.is_part(),
         Message::Stream(entry) => {
             matches!(entry.op, ReplOp::HandOver(_) | ReplOp::HandOverOff)
         }

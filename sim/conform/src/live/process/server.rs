@@ -58,7 +58,7 @@ impl LiveProcess {
         let plan = &plan.nodes[usize::from(node.0)];
         let folder = root.join(rebound_sim::scenario::portable_file_name(&plan.name));
         let mut lines = configuration(plan, &folder, ports, binary.is_at_least(7, 0));
-        if saves && plan.config.persistence != Persistence::None {
+        if saves && plan.config.persistence != Persistence::None && plan.config.save.is_none() {
             // This save point is never reached, but having one makes `SHUTDOWN` save.
             lines.push("save 1000000000 1000000000".to_owned());
         }
@@ -125,8 +125,10 @@ impl LiveProcess {
             ))
         };
         if self.persistence == Persistence::None {
-            // The file does not exist at the first start.
+            // The files need not exist. Before 7.0 the append-only file has no directory.
             let _ = std::fs::remove_file(self.folder.join("dump.rdb"));
+            let _ = std::fs::remove_file(self.folder.join("appendonly.aof"));
+            let _ = std::fs::remove_dir_all(self.folder.join("appendonlydir"));
         }
         let log = File::options()
             .create(true)
@@ -309,7 +311,6 @@ fn configuration(
         format!("port {}", ports.own),
         "protected-mode no".to_owned(),
         "save \"\"".to_owned(),
-        "appendonly no".to_owned(),
         format!("dir {}", quoted(folder)),
         "replica-announce-ip 127.0.0.1".to_owned(),
         format!("replica-announce-port {}", ports.proxy),

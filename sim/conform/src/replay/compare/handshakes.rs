@@ -177,7 +177,7 @@ fn describe_request(command: Command, cx: &CompareContext<'_>) -> Option<String>
         let failover = if failover { " FAILOVER" } else { "" };
         return Some(format!("PSYNC {id}{failover}"));
     }
-    if let Command::ReplConfAck(_) = command {
+    if let Command::ReplConfAck(_) | Command::ReplNewline = command {
         return None;
     }
     let text = if command == Command::ReplConfCapa {

@@ -29,7 +29,7 @@ impl HandshakeProgress {
                 WireEvent::Sent(Message::Request(Request { command, .. })) => {
                     self.asked_failover |= matches!(command, Command::Psync { failover: true, .. });
                     if let Some((asked, _)) = self.latest.get_mut(&ends)
-                        && !matches!(command, Command::ReplConfAck(_))
+                        && !matches!(command, Command::ReplConfAck(_) | Command::ReplNewline)
                     {
                         *asked += 1;
                     }

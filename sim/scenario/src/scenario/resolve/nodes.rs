@@ -7,7 +7,7 @@ use crate::scenario::string_or_object::{BehaviourName, ConfigOverrides};
 use rebound_engine::Duration;
 use rebound_server::text::no_such;
 use rebound_server::valkey::{
-    AddressBook, Behaviour, Config, NodeId, Parameter, RedirectLoopGuard, Remedy,
+    AddressBook, Behaviour, Config, NodeId, Parameter, Persistence, RedirectLoopGuard, Remedy,
 };
 
 /// The port of every DNS name.
@@ -115,20 +115,24 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
     let at = |key: &str| format!("{path}.{key}");
     // These are the simulator's limits, which differ from those of `CONFIG SET`.
     for (parameter, value, max) in [
-        (Parameter::Hz, config.hz.into(), 500),
+        (Parameter::Hz, u64::from(config.hz), 500),
         (
             Parameter::ReplPingReplicaPeriod,
             config.repl_ping_replica_period.into(),
             1 << 31,
         ),
-        (
-            Parameter::ReplBacklogSize,
-            config.repl_backlog_size,
-            1 << 40,
-        ),
         (Parameter::Maxclients, config.maxclients.into(), 10_000_000),
     ] {
         check::between(at(parameter.name()), value, 1, max)?;
+    }
+    let backlog = Parameter::ReplBacklogSize.name();
+    check::between(at(backlog), config.repl_backlog_size, 0, 1 << 40)?;
+    check::between(at("value-size"), config.value_size, 0, 1 << 20)?;
+    if config.appendonly && config.persistence == Persistence::Everything {
+        bail!(
+            at("persistence"),
+            "\"everything\" would override appendonly and appendfsync: expected \"last-sync\" or \"none\""
+        );
     }
     check::positive(at(Parameter::ReplTimeout.name()), config.repl_timeout)?;
     if config.tcp_keepalive != Duration::ZERO && config.tcp_keepalive < Duration::secs(1) {

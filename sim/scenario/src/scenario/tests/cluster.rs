@@ -440,7 +440,7 @@ fn if_empty_needs_9_2_and_is_inherited_by_nodes() {
     set(&mut document, "/nodes/1/config", json!({key: true}));
     let plan = parse_value(&document).expect("a scenario");
     let parameter = rebound_server::valkey::Parameter::ClusterReplicaNoFailover;
-    let lines = [0, 1].map(|node| parameter.directive(&plan.nodes[node].config));
+    let lines = [0, 1].map(|node| parameter.directives(&plan.nodes[node].config).concat());
     assert_eq!(
         lines,
         ["if-empty", "yes"].map(|value| format!("{key} {value}"))

@@ -190,6 +190,8 @@ pub enum Command {
     /// An external client's command, whose arguments a [`Module`](crate::valkey::Module) stores and
     /// executes.
     Module(CommandKind, ExternalRequestId),
+    /// The empty line with which a loading replica keeps its link alive.
+    ReplNewline,
 }
 
 hashed!(enum Command {
@@ -262,6 +264,7 @@ hashed!(enum Command {
     Hello(hello),
     Sentinel(query),
     Module(kind, call),
+    ReplNewline,
 });
 
 /// The kind, keys and write of a command, in a form common to all variants.
@@ -348,6 +351,7 @@ impl Command {
             | Command::ReplConfCapa
             | Command::ReplConfCapaDualChannel
             | Command::ReplConfVersion
+            | Command::ReplNewline
             | Command::ReplConfAck(_) => CommandParts::of(Kind::ReplConf),
             Command::Psync { .. } => CommandParts::of(Kind::Psync),
             Command::Asking => CommandParts::of(Kind::Asking),

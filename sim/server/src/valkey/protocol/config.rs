@@ -3,7 +3,11 @@
 use rebound_engine::{Duration, hashed};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use strum::{VariantArray, VariantNames};
 
+use super::config_values::{
+    AppendFsync, ClassBufferLimit, DisklessLoad, OutputBufferLimits, SavePoints, parse_bytes,
+};
 use crate::valkey::load_time::{self, LoadTime};
 
 /// A server's configuration. Names and defaults are Valkey's (8.0.1, config.c), except for the last
@@ -19,8 +23,25 @@ pub struct Config {
     pub repl_timeout: Duration,
     /// `repl-diskless-sync-delay`: the time for which a full resync waits for more replicas.
     pub repl_diskless_sync_delay: Duration,
-    /// `repl-backlog-size`, in bytes.
+    /// `repl-backlog-size`, in bytes. Zero means the version's default: 10 MB from Valkey 8.0
+    /// on, and otherwise 1 MB.
     pub repl_backlog_size: u64,
+    /// `repl-diskless-sync`: a primary sends a snapshot without writing it to its RDB file. Unless
+    /// it is set, it has the version's default: off in Redis 6.2, then on.
+    pub repl_diskless_sync: Option<bool>,
+    /// `repl-diskless-sync-max-replicas`: the number of waiting replicas that ends
+    /// `repl-diskless-sync-delay` early. Zero means no such number.
+    pub repl_diskless_sync_max_replicas: u32,
+    /// `repl-diskless-load`.
+    pub repl_diskless_load: DisklessLoad,
+    /// `client-output-buffer-limit`. The model applies the classes `replica` and `pubsub`.
+    pub client_output_buffer_limit: OutputBufferLimits,
+    /// `appendonly`: a server logs its writes, and loads that log instead of its RDB file.
+    pub appendonly: bool,
+    /// `appendfsync`.
+    pub appendfsync: AppendFsync,
+    /// `save`. Unless it is set, a server saves at `SHUTDOWN` but not periodically.
+    pub save: Option<SavePoints>,
     /// `replica-serve-stale-data`.
     pub replica_serve_stale_data: bool,
     /// `replica-read-only`.
@@ -97,6 +118,9 @@ pub struct Config {
     /// The dataset and replication ID that survive a restart, as in an RDB file. The role always
     /// comes from the configuration file: that of the run's start or of the last `CONFIG REWRITE`.
     pub persistence: Persistence,
+    /// The size in bytes of each value and message that clients write to this node. Zero means a
+    /// few bytes.
+    pub value_size: u32,
 }
 
 /// The third value of `cluster-replica-no-failover`, after `no` and `yes`, and its number.
@@ -112,7 +136,8 @@ fn no_failover_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 pub enum Persistence {
     /// Nothing.
     None,
-    /// The dataset and replication ID as of the last full resync, or of the run's start.
+    /// The server's files. Without `appendonly` and `save`, they have the dataset and replication
+    /// ID of the last full resync, or of the run's start.
     LastSync,
     /// Everything up to the crash.
     Everything,
@@ -125,7 +150,14 @@ impl Default for Config {
             repl_ping_replica_period: 10,
             repl_timeout: Duration::secs(60),
             repl_diskless_sync_delay: Duration::secs(5),
-            repl_backlog_size: 10 * 1024 * 1024,
+            repl_backlog_size: 0,
+            repl_diskless_sync: None,
+            repl_diskless_sync_max_replicas: 0,
+            repl_diskless_load: DisklessLoad::Disabled,
+            client_output_buffer_limit: OutputBufferLimits::default(),
+            appendonly: false,
+            appendfsync: AppendFsync::EverySec,
+            save: None,
             replica_serve_stale_data: true,
             replica_read_only: true,
             replica_priority: 100,
@@ -154,6 +186,7 @@ impl Default for Config {
             boot: Duration::millis(200),
             dataset_load: Duration::ZERO,
             persistence: Persistence::LastSync,
+            value_size: 0,
         }
     }
 }
@@ -182,39 +215,88 @@ enum ConfigValueSyntax {
     Seconds(u32),
     /// At least this many milliseconds.
     Millis(u32),
-    /// At least this many bytes, with an optional suffix `kb`, `mb` or `gb`.
+    /// At least this many bytes, with an optional suffix such as `kb`. A field of zero is not set.
     Bytes(u32),
     YesNo,
+    /// `yes` or `no`, for a field that need not be set.
+    OptionalYesNo,
+    /// One of these words, which are in the order of the variants of the field's enum.
+    Keyword(&'static [&'static str]),
+    SavePoints,
+    BufferLimit,
 }
 
-/// Converts a field of [`Config`] from and to its number in `valkey.conf`.
+/// The value of a parameter in a [`Config`].
+enum ConfigFieldValue {
+    /// A duration is in nanoseconds, and a keyword is its index.
+    Number(u64),
+    /// The values of its lines in `valkey.conf`. There are none if the version's default applies.
+    Lines(Vec<String>),
+}
+
+/// Returns the variant at `index`.
+fn variant<T: VariantArray + Copy>(index: u32) -> T {
+    T::VARIANTS[index as usize]
+}
+
+/// Stores a [`ConfigSetting`] in a field of [`Config`], or returns the field's value.
 macro_rules! field {
-    (set Seconds $value:expr) => {
-        Duration::secs($value.into())
+    (set Seconds $field:expr, $setting:expr) => {
+        $field = Duration::secs($setting.value.into())
     };
-    (set Millis $value:expr) => {
-        Duration::millis($value.into())
+    (set Millis $field:expr, $setting:expr) => {
+        $field = Duration::millis($setting.value.into())
     };
-    (set YesNo $value:expr) => {
-        $value == 1
+    (set YesNo $field:expr, $setting:expr) => {
+        $field = $setting.value == 1
     };
-    (set Number $value:expr) => {
-        $value
+    (set OptionalYesNo $field:expr, $setting:expr) => {
+        $field = Some($setting.value == 1)
     };
-    (set Bytes $value:expr) => {
-        $value.into()
+    (set Number $field:expr, $setting:expr) => {
+        $field = $setting.value
+    };
+    (set Bytes $field:expr, $setting:expr) => {
+        $field = $setting.value.into()
+    };
+    (set Keyword $field:expr, $setting:expr) => {
+        $field = variant($setting.value)
+    };
+    (set SavePoints $field:expr, $setting:expr) => {
+        $field = Some(SavePoints::unpack($setting.bits()))
+    };
+    (set BufferLimit $field:expr, $setting:expr) => {
+        $field.set(ClassBufferLimit::unpack($setting.bits()))
     };
     (get Seconds $field:expr) => {
-        $field.as_nanos()
+        ConfigFieldValue::Number($field.as_nanos())
     };
     (get Millis $field:expr) => {
-        $field.as_nanos()
+        ConfigFieldValue::Number($field.as_nanos())
     };
     (get Bytes $field:expr) => {
-        $field
+        match $field {
+            0 => ConfigFieldValue::Lines(Vec::new()),
+            bytes => ConfigFieldValue::Number(bytes),
+        }
+    };
+    (get OptionalYesNo $field:expr) => {
+        match $field {
+            None => ConfigFieldValue::Lines(Vec::new()),
+            Some(on) => ConfigFieldValue::Number(on.into()),
+        }
+    };
+    (get Keyword $field:expr) => {
+        ConfigFieldValue::Number($field as u64)
+    };
+    (get SavePoints $field:expr) => {
+        ConfigFieldValue::Lines($field.iter().flat_map(SavePoints::lines).collect())
+    };
+    (get BufferLimit $field:expr) => {
+        ConfigFieldValue::Lines($field.lines())
     };
     (get $syntax:ident $field:expr) => {
-        u64::from($field)
+        ConfigFieldValue::Number(u64::from($field))
     };
 }
 
@@ -247,8 +329,7 @@ macro_rules! parameters {
                 }
             }
 
-            /// Returns the value in `config`; a duration is in nanoseconds.
-            fn get(self, config: &Config) -> u64 {
+            fn get(self, config: &Config) -> ConfigFieldValue {
                 match self {
                     $(Parameter::$parameter => field!(get $syntax config.$field),)*
                 }
@@ -259,7 +340,7 @@ macro_rules! parameters {
             /// Stores the value in `config`.
             pub fn apply(self, config: &mut Config) {
                 match self.parameter {
-                    $(Parameter::$parameter => config.$field = field!(set $syntax self.value),)*
+                    $(Parameter::$parameter => field!(set $syntax config.$field, self),)*
                 }
                 if self.parameter == Parameter::ClusterReplicaNoFailover {
                     config.cluster_replica_no_failover_if_empty = self.is_if_empty();
@@ -298,6 +379,15 @@ parameters! {
     ClusterAllowReadsWhenDown "cluster-allow-reads-when-down" cluster_allow_reads_when_down YesNo;
     ReplicaPriority "replica-priority" replica_priority Number(0, i32::MAX as u32);
     TcpKeepalive "tcp-keepalive" tcp_keepalive Seconds(0);
+    ReplDisklessSync "repl-diskless-sync" repl_diskless_sync OptionalYesNo;
+    ReplDisklessSyncMaxReplicas "repl-diskless-sync-max-replicas"
+        repl_diskless_sync_max_replicas Number(0, i32::MAX as u32);
+    ReplDisklessLoad "repl-diskless-load"
+        repl_diskless_load Keyword(<DisklessLoad as VariantNames>::VARIANTS);
+    ClientOutputBufferLimit "client-output-buffer-limit" client_output_buffer_limit BufferLimit;
+    Appendonly "appendonly" appendonly YesNo;
+    Appendfsync "appendfsync" appendfsync Keyword(<AppendFsync as VariantNames>::VARIANTS);
+    Save "save" save SavePoints;
 }
 
 impl Parameter {
@@ -306,22 +396,36 @@ impl Parameter {
         self.name().starts_with("cluster-")
     }
 
-    /// Returns the line of `valkey.conf` for the value in `config`. A duration is rounded down.
-    pub fn directive(self, config: &Config) -> String {
+    /// Returns `true` if `CONFIG SET` refuses the parameter while the server is loading
+    /// (`DENY_LOADING_CONFIG`).
+    pub(crate) fn is_denied_while_loading(self) -> bool {
+        matches!(self, Parameter::Appendonly | Parameter::ReplDisklessLoad)
+    }
+
+    /// Returns the lines of `valkey.conf` for the value in `config`: none if the version's default
+    /// applies. A duration is rounded down.
+    pub fn directives(self, config: &Config) -> Vec<String> {
         if self == Parameter::ClusterReplicaNoFailover
             && config.cluster_replica_no_failover_if_empty
         {
-            return format!("{} {}", self.name(), IF_EMPTY.0);
+            return vec![format!("{} {}", self.name(), IF_EMPTY.0)];
         }
         let nanos = self.unit().map_or(1, |(_, nanos)| nanos);
-        format!("{} {}", self.name(), self.format(self.get(config) / nanos))
+        let values = match self.get(config) {
+            ConfigFieldValue::Number(number) => vec![self.format((number / nanos).into())],
+            ConfigFieldValue::Lines(lines) => lines,
+        };
+        let line = |value| format!("{} {value}", self.name());
+        values.into_iter().map(line).collect()
     }
 
     /// Returns the name of the unit if the value in `config` is not a whole number of it, so that
-    /// [`directive`](Self::directive) would round it.
+    /// [`directives`](Self::directives) would round it.
     pub fn rounded_to(self, config: &Config) -> Option<&'static str> {
         let (unit, nanos) = self.unit()?;
-        (!self.get(config).is_multiple_of(nanos)).then_some(unit)
+        let value = self.get(config);
+        matches!(value, ConfigFieldValue::Number(span) if !span.is_multiple_of(nanos))
+            .then_some(unit)
     }
 
     /// Returns the name and the nanoseconds of a duration's unit.
@@ -331,29 +435,45 @@ impl Parameter {
             ConfigValueSyntax::Millis(_) => Some(("milliseconds", 1_000_000)),
             ConfigValueSyntax::Number(..)
             | ConfigValueSyntax::Bytes(_)
-            | ConfigValueSyntax::YesNo => None,
+            | ConfigValueSyntax::YesNo
+            | ConfigValueSyntax::OptionalYesNo
+            | ConfigValueSyntax::Keyword(_)
+            | ConfigValueSyntax::SavePoints
+            | ConfigValueSyntax::BufferLimit => None,
         }
     }
 
-    fn format(self, value: u64) -> String {
-        match (self.syntax(), value) {
-            (ConfigValueSyntax::YesNo, 0) => "no".to_owned(),
-            (ConfigValueSyntax::YesNo, _) => "yes".to_owned(),
-            (_, _) => value.to_string(),
+    fn format(self, value: u128) -> String {
+        match self.syntax() {
+            ConfigValueSyntax::YesNo | ConfigValueSyntax::OptionalYesNo => {
+                NO_YES[value as usize].to_owned()
+            }
+            ConfigValueSyntax::Keyword(words) => words[value as usize].to_owned(),
+            ConfigValueSyntax::SavePoints => SavePoints::unpack(value).to_string(),
+            ConfigValueSyntax::BufferLimit => ClassBufferLimit::unpack(value).to_string(),
+            ConfigValueSyntax::Number(..)
+            | ConfigValueSyntax::Seconds(_)
+            | ConfigValueSyntax::Millis(_)
+            | ConfigValueSyntax::Bytes(_) => value.to_string(),
         }
     }
 }
+
+const NO_YES: [&str; 2] = ["no", "yes"];
 
 /// A parameter and its new value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ConfigSetting {
     /// The parameter.
     pub parameter: Parameter,
-    /// In the unit of `valkey.conf`; 1 for `yes`.
+    /// In the unit of `valkey.conf`; 1 for `yes`. A value of several numbers is packed into this
+    /// word and the next two, which is all the room that a message has.
     value: u32,
+    middle: u32,
+    high: u32,
 }
 
-hashed!(struct ConfigSetting { parameter, value });
+hashed!(struct ConfigSetting { parameter, value, middle, high });
 
 impl ConfigSetting {
     /// Parses a value as `CONFIG SET` does.
@@ -361,56 +481,61 @@ impl ConfigSetting {
     /// # Errors
     /// A description of the valid values.
     pub fn read(parameter: Parameter, text: &str) -> Result<ConfigSetting, String> {
-        let may_be_if_empty = parameter == Parameter::ClusterReplicaNoFailover;
-        if may_be_if_empty && text.eq_ignore_ascii_case(IF_EMPTY.0) {
-            let value = IF_EMPTY.1;
-            return Ok(ConfigSetting { parameter, value });
-        }
-        let syntax = parameter.syntax();
-        let number = |text: &str, unit: u32| {
-            let number: u32 = text.parse().ok()?;
-            number.checked_mul(unit)
+        let within = |number: Option<u64>, min: u32, max: u32| {
+            let number = u32::try_from(number?).ok()?;
+            (min..=max).contains(&number).then_some(u128::from(number))
         };
-        let value = match syntax {
-            ConfigValueSyntax::YesNo if text.eq_ignore_ascii_case("yes") => Some(1),
-            ConfigValueSyntax::YesNo if text.eq_ignore_ascii_case("no") => Some(0),
-            ConfigValueSyntax::YesNo => None,
-            ConfigValueSyntax::Number(min, max) => {
-                number(text, 1).filter(|value| (min..=max).contains(value))
-            }
-            ConfigValueSyntax::Seconds(min) | ConfigValueSyntax::Millis(min) => {
-                number(text, 1).filter(|value| *value >= min)
-            }
-            ConfigValueSyntax::Bytes(min) => {
-                let text = text.to_ascii_lowercase();
-                let units = [("kb", 1 << 10), ("mb", 1 << 20), ("gb", 1 << 30)];
-                let with_unit = units
-                    .iter()
-                    .find_map(|(name, unit)| Some((text.strip_suffix(name)?, *unit)));
-                let (digits, unit) = with_unit.unwrap_or((&text, 1));
-                number(digits, unit).filter(|value| *value >= min)
-            }
+        let at_least = |min, what: &str| {
+            within(text.parse().ok(), min, u32::MAX).ok_or(format!("{what}, at least {min}"))
         };
-        let expected = || match syntax {
-            ConfigValueSyntax::YesNo if may_be_if_empty => "yes, no or if-empty".to_owned(),
-            ConfigValueSyntax::YesNo => "yes or no".to_owned(),
-            ConfigValueSyntax::Number(min, u32::MAX) => format!("a number, at least {min}"),
-            ConfigValueSyntax::Number(min, max) => format!("a number from {min} to {max}"),
-            ConfigValueSyntax::Seconds(min) => format!("seconds, at least {min}"),
-            ConfigValueSyntax::Millis(min) => format!("milliseconds, at least {min}"),
-            ConfigValueSyntax::Bytes(_) => "bytes, such as 16384 or 1mb, below 4gb".to_owned(),
+        let keyword = |words: &[&str]| {
+            let index = words.iter().position(|it| it.eq_ignore_ascii_case(text));
+            index.map(|index| index as u128)
         };
-        value
-            .map(|value| ConfigSetting { parameter, value })
-            .ok_or_else(expected)
+        let bits = match parameter.syntax() {
+            ConfigValueSyntax::YesNo if parameter == Parameter::ClusterReplicaNoFailover => {
+                keyword(&["no", "yes", IF_EMPTY.0]).ok_or("yes, no or if-empty")?
+            }
+            ConfigValueSyntax::YesNo | ConfigValueSyntax::OptionalYesNo => {
+                keyword(&NO_YES).ok_or("yes or no")?
+            }
+            ConfigValueSyntax::Keyword(words) => {
+                keyword(words).ok_or(format!("one of {}", words.join(", ")))?
+            }
+            ConfigValueSyntax::Number(min, u32::MAX) => at_least(min, "a number")?,
+            ConfigValueSyntax::Number(min, max) => within(text.parse().ok(), min, max)
+                .ok_or(format!("a number from {min} to {max}"))?,
+            ConfigValueSyntax::Seconds(min) => at_least(min, "seconds")?,
+            ConfigValueSyntax::Millis(min) => at_least(min, "milliseconds")?,
+            ConfigValueSyntax::Bytes(min) => within(parse_bytes(text), min, u32::MAX)
+                .ok_or("bytes, such as 16384 or 1mb, below 4gb")?,
+            ConfigValueSyntax::SavePoints => (text.parse::<SavePoints>()?.pack())
+                .ok_or("at most three pairs of numbers below 65536")?,
+            ConfigValueSyntax::BufferLimit => match ClassBufferLimit::parse_all(text)?[..] {
+                [one] => one
+                    .pack()
+                    .ok_or("limits below 256gb, and at most three days")?,
+                _ => return Err("one class in each command".to_owned()),
+            },
+        };
+        Ok(ConfigSetting {
+            parameter,
+            value: bits as u32,
+            middle: (bits >> 32) as u32,
+            high: (bits >> 64) as u32,
+        })
     }
 
-    /// Returns the value in the syntax of `valkey.conf`.
+    fn bits(self) -> u128 {
+        u128::from(self.high) << 64 | u128::from(self.middle) << 32 | u128::from(self.value)
+    }
+
+    /// Returns the value as the argument of `CONFIG SET`.
     pub fn text(self) -> String {
         if self.is_if_empty() {
             return IF_EMPTY.0.to_owned();
         }
-        self.parameter.format(self.value.into())
+        self.parameter.format(self.bits())
     }
 
     /// Returns whether this is `cluster-replica-no-failover if-empty`, which is new in 9.2.
@@ -443,7 +568,7 @@ mod tests {
             ..Config::default()
         };
         assert_eq!(config, expected);
-        let line = |parameter: Parameter| parameter.directive(&config);
+        let line = |parameter: Parameter| parameter.directives(&config).join("\n");
         assert_eq!(line(Parameter::ReplicaReadOnly), "replica-read-only no");
         assert_eq!(line(Parameter::ReplTimeout), "repl-timeout 5");
         assert_eq!(
@@ -453,9 +578,49 @@ mod tests {
     }
 
     #[test]
+    fn values_of_several_words_survive_config_set_and_reach_the_file() {
+        let mut config = Config::default();
+        for parameter in [Parameter::Save, Parameter::ReplBacklogSize] {
+            assert!(parameter.directives(&config).is_empty(), "not set");
+        }
+        for (parameter, text, canonical) in [
+            (Parameter::Save, "", ""),
+            (
+                Parameter::Save,
+                "3600 1 300 0 60 10000",
+                "3600 1 300 0 60 10000",
+            ),
+            (
+                Parameter::ClientOutputBufferLimit,
+                "SLAVE 8gb 1000k 120",
+                "replica 8gb 1000000 120",
+            ),
+            (Parameter::Appendfsync, "Always", "always"),
+        ] {
+            let setting = ConfigSetting::read(parameter, text).expect("a value");
+            assert_eq!(setting.text(), canonical);
+            setting.apply(&mut config);
+        }
+        let lines = |parameter: Parameter| parameter.directives(&config);
+        assert_eq!(
+            lines(Parameter::Save),
+            ["save \"\"", "save 3600 1", "save 300 0", "save 60 10000"]
+        );
+        assert_eq!(
+            lines(Parameter::ClientOutputBufferLimit)[1..],
+            [
+                "client-output-buffer-limit replica 8gb 1000000 120",
+                "client-output-buffer-limit pubsub 32mb 8mb 60"
+            ]
+        );
+        assert_eq!(lines(Parameter::Appendfsync), ["appendfsync always"]);
+    }
+
+    #[test]
     fn each_parameter_changes_something() {
+        let texts = "0,1,77,yes,no,swapdb,60 1,pubsub 0 0 0";
         for parameter in Parameter::ALL {
-            let changed = ["0", "1", "77", "yes", "no"].iter().any(|text| {
+            let changed = texts.split(',').any(|text| {
                 let mut config = Config::default();
                 if let Ok(setting) = ConfigSetting::read(*parameter, text) {
                     setting.apply(&mut config);
@@ -471,6 +636,17 @@ mod tests {
         for (parameter, text, expected) in [
             (Parameter::Hz, "0", "a number from 1 to 500"),
             (Parameter::ReplicaReadOnly, "1", "yes or no"),
+            (Parameter::Appendfsync, "1", "one of always, everysec, no"),
+            (
+                Parameter::Save,
+                "86400 1",
+                "at most three pairs of numbers below 65536",
+            ),
+            (
+                Parameter::ClientOutputBufferLimit,
+                "replica 0 0 0 pubsub 0 0 0",
+                "one class in each command",
+            ),
             (Parameter::ReplTimeout, "60s", "seconds, at least 1"),
             (
                 Parameter::ReplBacklogSize,

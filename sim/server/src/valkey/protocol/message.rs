@@ -526,7 +526,8 @@ pub enum Message {
     },
     /// Replication stream, from a primary to its replica.
     Stream(StreamEntry),
-    /// The whole dataset, from a primary to its replica.
+    /// The dataset, from a primary to its replica. A long transfer sends parts before the whole
+    /// ([`SnapshotId::is_part`]).
     Snapshot(SnapshotId),
     /// A cluster bus message.
     Bus(BusMessage),

@@ -3,5 +3,6 @@
 pub mod codec;
 pub(super) mod command;
 pub(super) mod config;
+pub(super) mod config_values;
 pub(super) mod error;
 pub(super) mod message;

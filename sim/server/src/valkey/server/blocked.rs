@@ -218,6 +218,7 @@ impl Server {
         };
         if due && !turn.has(InjectedDefect::BlockedForgotten) {
             self.disconnect_or_redirect_all_blocked_clients(turn);
+            self.unblock_shutdown_clients(turn);
         }
     }
 

@@ -2,13 +2,14 @@
 
 use super::failover::Failover;
 use super::info::RunId;
+use super::persistence::{AppendOnlyFile, RdbFile, SaveSchedule};
 use super::primary_link::ReplState;
 use super::target_holds::RedirectHold;
 use super::{EventLoopTurn, HostClock, PrimaryLinkId, Server};
 use crate::valkey::pause::PauseTable;
 use crate::valkey::{
-    Addr, AddressBook, Config, Dataset, DropCause, DroppedWrites, Epoch, InjectedDefect,
-    LoadedFrom, NodeId, Persistence, ReplId,
+    Addr, AddressBook, Config, DropCause, DroppedWrites, Epoch, InjectedDefect, LoadedFrom, NodeId,
+    Persistence, ReplId,
 };
 use rebound_engine::Duration;
 use rebound_net::HostId;
@@ -19,14 +20,11 @@ const FIRST_CRON: Duration = Duration::millis(1);
 /// The replication offset with which every node starts.
 pub(super) const INITIAL_OFFSET: u64 = 1_000;
 
-/// A node's persistent state: an RDB file with its replication ID, and the configuration file.
+/// A node's persistent state: its data files and its configuration file.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct PersistedNodeState {
-    pub(super) data: Dataset,
-    pub(super) replid: ReplId,
-    pub(super) offset: u64,
-    /// Saved beside the replication ID (`rdbSaveInfoAuxFields`).
-    pub(super) redirect_epoch: Epoch,
+    pub(super) rdb: RdbFile,
+    pub(super) aof: AppendOnlyFile,
     pub(super) file: ReplicaOfLine,
     /// The other settings in the file. `CONFIG SET` changes only the running process.
     pub(super) config: Config,
@@ -69,10 +67,11 @@ impl Server {
     /// sync.
     pub fn reset(&mut self, root: NodeId) {
         self.data.clear();
-        self.disk.data.clear();
-        self.disk.replid = ReplId::new(root, 0);
-        self.disk.offset = INITIAL_OFFSET;
-        self.disk.redirect_epoch = Epoch::FIRST;
+        self.disk.rdb.data.clear();
+        self.disk.rdb.replid = ReplId::new(root, 0);
+        self.disk.rdb.offset = INITIAL_OFFSET;
+        self.disk.rdb.redirect_epoch = Epoch::FIRST;
+        self.disk.aof.clear();
         self.disk.file = ReplicaOfLine::Initial;
         self.clock = HostClock::default();
         self.link.number = PrimaryLinkId::default();
@@ -88,7 +87,7 @@ impl Server {
 
     /// Clears the process's memory, except for the dataset. The pattern names every field, so a new
     /// one does not compile until it is classified as volatile or persistent.
-    fn clear_volatile_state(&mut self) {
+    pub(super) fn clear_volatile_state(&mut self) {
         let Server {
             node: _,
             cluster,
@@ -111,6 +110,8 @@ impl Server {
             watched,
             module_waiters,
             ready_keys,
+            saves,
+            backed_up,
             loading,
             shutdown,
             unaccepted,
@@ -127,6 +128,7 @@ impl Server {
             offset: _,
             redirect_epoch: _,
             backlog: _,
+            value_size: _,
             cron_loops: _,
             replication_cron_loops: _,
             next_cron: _,
@@ -161,6 +163,8 @@ impl Server {
         watched.clear();
         module_waiters.clear();
         ready_keys.clear();
+        *saves = SaveSchedule::default();
+        backed_up.clear();
         *loading = None;
         *shutdown = None;
         unaccepted.clear();
@@ -191,47 +195,61 @@ impl Server {
         }
         self.clear_volatile_state();
         self.pause = PauseTable::of(&turn.behaviour.redis);
+        self.saves = SaveSchedule::new(turn.now);
+        self.value_size = turn.config.value_size;
         self.new_run_id(turn);
         let primary = match (&mut self.cluster, self.disk.file) {
             (Some(cluster), _) => cluster.boot(start, turn).map(AddressBook::of),
             (None, ReplicaOfLine::Initial) => primary,
             (None, ReplicaOfLine::Rewritten(primary)) => primary,
         };
+        // `loadDataFromDisk` (8.0.1, server.c:6463) ignores the RDB file if `appendonly` is on.
+        let from_aof = restarted
+            && turn.config.appendonly
+            && turn.config.persistence != Persistence::Everything;
         let loses_history =
-            primary.is_none() && restarted && !turn.behaviour.redis.history_is_loaded;
-        let offset = if loses_history { 0 } else { self.disk.offset };
+            from_aof || (primary.is_none() && restarted && !turn.behaviour.redis.history_is_loaded);
+        let offset = if loses_history {
+            0
+        } else {
+            self.disk.rdb.offset
+        };
+        let data = if from_aof {
+            &self.disk.aof.written
+        } else {
+            &self.disk.rdb.data
+        };
         self.dropped.extend(DroppedWrites::between(
             turn.now,
             DropCause::ByRestart,
             (self.offset, &self.data),
-            (offset, &self.disk.data),
+            (offset, data),
         ));
-        self.data.copy_from(&self.disk.data);
+        self.data.copy_from(data);
         self.offset = offset;
-        self.redirect_epoch = self.disk.redirect_epoch;
+        self.redirect_epoch = self.disk.rdb.redirect_epoch;
         self.primary = primary;
         self.open_slot(HostId(u32::MAX));
         self.start_crons(start, turn);
-        if primary.is_none() && restarted {
+        if (primary.is_none() && restarted) || from_aof {
             self.replid = self.new_replid();
             if !loses_history {
-                self.replid2 = Some(self.disk.replid);
+                self.replid2 = Some(self.disk.rdb.replid);
                 self.second_replid_offset = self.offset + 1;
             }
         } else {
-            self.replid = self.disk.replid;
+            self.replid = self.disk.rdb.replid;
         }
-        if restarted && (primary.is_some() || !turn.behaviour.redis.history_is_loaded) {
-            // `loadDataFromDisk` (8.0.1, server.c) creates a backlog only for a primary, and in 6.2
-            // never.
+        self.backlog.start_at(self.offset);
+        if loses_history || (restarted && primary.is_some()) {
+            // `loadDataFromDisk` (8.0.1, server.c) creates a backlog only for a primary that has
+            // found its replication ID.
             self.backlog.forget();
-        } else {
-            self.backlog.start_at(self.offset);
         }
         // `loadDataFromDisk` caches a primary only from an RDB file. Otherwise `PSYNC ? -1`
         // follows.
         let without_file = restarted && turn.config.persistence == Persistence::None;
-        if primary.is_some() && !without_file {
+        if primary.is_some() && !without_file && !from_aof {
             self.cached = Some((self.replid, self.offset));
         }
         match start {
@@ -287,28 +305,5 @@ impl Server {
     pub(super) fn new_replid(&mut self) -> ReplId {
         self.replid_count += 1;
         ReplId::new(self.node, self.replid_count)
-    }
-
-    /// Saves the dataset and the replication state to disk.
-    pub(super) fn save(&mut self) {
-        self.disk.data.copy_from(&self.data);
-        self.disk.replid = self.replid;
-        self.disk.offset = self.offset;
-        self.disk.redirect_epoch = self.redirect_epoch;
-    }
-
-    /// Kills the process. `config.persistence` decides what survives on disk.
-    pub fn crash(&mut self, config: &Config) {
-        match config.persistence {
-            Persistence::None => {
-                self.disk.data.clear();
-                self.disk.replid = self.new_replid();
-                self.disk.offset = 0;
-                self.disk.redirect_epoch = Epoch::FIRST;
-            }
-            Persistence::LastSync => {}
-            Persistence::Everything => self.save(),
-        }
-        self.clear_volatile_state();
     }
 }

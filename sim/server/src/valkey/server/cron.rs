@@ -19,6 +19,7 @@ impl Server {
             return;
         }
         self.update_paused_actions(turn);
+        self.save_cron(turn);
         let every = match self.failover.state {
             FailoverState::NoFailover => Duration::secs(1),
             FailoverState::WaitForSync | FailoverState::InProgress => Duration::millis(100),

@@ -2,13 +2,15 @@
 
 use super::client::BlockingOperation;
 use super::keys::milliseconds;
+use super::loading::loading_error;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::data::WrongType;
 use crate::valkey::pause::{PausePurpose, PausedActions};
 use crate::valkey::sentinel_messages::{EVENTS, HELLO};
 use crate::valkey::{
-    Command, CommandKind, ErrorKind, ErrorWording, InjectedDefect, Message, MessageId, ReplOp,
-    Reply, RequestTag, ServerEvent, StoredValue, WriteId, WriteResult, shard_channel_key,
+    Command, CommandKind, ConfigSetting, ErrorKind, ErrorWording, InjectedDefect, Message,
+    MessageId, ReplOp, Reply, RequestTag, ServerEvent, StoredValue, WriteId, WriteResult,
+    shard_channel_key,
 };
 use rebound_engine::Duration;
 
@@ -45,6 +47,7 @@ impl Server {
             Command::ReplConfAck(offset) => {
                 return self.replconf_ack(slot, offset.bytes(), turn);
             }
+            Command::ReplNewline => return self.replica_sent_newline(slot, turn),
             Command::ClusterSyncSlots(subcommand) => {
                 self.sync_slots_command(slot, subcommand, turn)
             }
@@ -227,15 +230,7 @@ impl Server {
                 self.config_rewrite(turn);
                 Reply::Ok
             }
-            Command::ConfigSet(setting)
-                if setting.is_if_empty() && !turn.behaviour.cluster.no_failover_if_empty =>
-            {
-                Reply::Error(ErrorKind::Other)
-            }
-            Command::ConfigSet(setting) => {
-                setting.apply(turn.config);
-                Reply::Ok
-            }
+            Command::ConfigSet(setting) => self.config_set(setting, turn),
             Command::ReadOnly | Command::ReadWrite => {
                 if !turn.behaviour.capa && self.cluster.is_none() {
                     return Reply::Error(ErrorKind::ClusterDisabled);
@@ -305,8 +300,23 @@ impl Server {
             Command::ClusterSyncSlots(_)
             | Command::Exec
             | Command::Shutdown(_)
+            | Command::ReplNewline
             | Command::ReplConfAck(_) => unreachable!("answered by execute"),
         }
+    }
+
+    /// `configSetCommand` (8.0.1, config.c)
+    fn config_set(&mut self, setting: ConfigSetting, turn: &mut EventLoopTurn<'_>) -> Reply {
+        if self.loading.is_some() && setting.parameter.is_denied_while_loading() {
+            return Reply::Error(loading_error(turn.behaviour.wording));
+        }
+        if setting.is_if_empty() && !turn.behaviour.cluster.no_failover_if_empty {
+            return Reply::Error(ErrorKind::Other);
+        }
+        let before = (turn.config.appendonly, turn.config.appendfsync);
+        setting.apply(turn.config);
+        self.append_only_changed(before, turn.config);
+        Reply::Ok
     }
 
     /// Returns whether this is a cluster node without `CLUSTER SHARDS` (6.2).
@@ -382,8 +392,12 @@ impl Server {
     /// stream, so a write that a writable replica accepts stays local.
     #[inline(always)]
     pub(super) fn propagate(&mut self, op: ReplOp) {
+        self.saves.count(op);
         if self.primary.is_none() {
             self.offset += stream_bytes(op);
+            if self.value_size > 0 && has_client_value(op) {
+                self.offset += u64::from(self.value_size);
+            }
             self.backlog.push(self.offset, op);
             if let Some(cluster) = &mut self.cluster {
                 cluster.feed_slot_exports(op);
@@ -457,7 +471,7 @@ impl Server {
         message: MessageId,
         turn: &mut EventLoopTurn<'_>,
     ) -> u32 {
-        let mut receivers = 0;
+        let (mut receivers, first) = (0, turn.effects.len());
         // Patterns do not match shard channels.
         let by_pattern =
             (self.subscribers.of(EVENTS)).filter(|_| shard_channel_key(channel).is_none());
@@ -470,6 +484,13 @@ impl Server {
                 turn.effects.push(Effect::Send(slot, message));
             }
             receivers += 1;
+        }
+        if message.hello().is_none() {
+            for index in first..turn.effects.len() {
+                if let Effect::Send(slot, _) = turn.effects[index] {
+                    self.limit_subscriber_buffer(slot, turn);
+                }
+            }
         }
         receivers
     }
@@ -534,6 +555,16 @@ pub(super) fn deadline(turn: &EventLoopTurn<'_>, timeout_ms: u32) -> rebound_eng
         0 => rebound_engine::Time::NEVER,
         ms => turn.now + Duration::millis(u64::from(ms)),
     }
+}
+
+/// Returns whether `op` carries a value or message of a client, whose size is `value-size`.
+fn has_client_value(op: ReplOp) -> bool {
+    let has_value = matches!(
+        op,
+        ReplOp::Set(..) | ReplOp::LPush(..) | ReplOp::RPush(..) | ReplOp::XAdd(..)
+    );
+    (has_value && op.write() != Some(WriteId::NONE))
+        || matches!(op, ReplOp::Publish(_, message) if message.hello().is_none())
 }
 
 /// Returns the size of an operation in the replication stream, in bytes of RESP with short keys and

@@ -119,6 +119,20 @@ impl EventLoopTurn<'_> {
         }
     }
 
+    /// Returns `repl-backlog-size`, or the version's default.
+    #[inline]
+    pub(super) fn backlog_size(&self) -> u64 {
+        match self.config.repl_backlog_size {
+            0 => self.behaviour.base.default_backlog_size(),
+            size => size,
+        }
+    }
+
+    /// Returns `repl-diskless-sync`, or the version's default.
+    pub(super) fn diskless_sync(&self) -> bool {
+        (self.config.repl_diskless_sync).unwrap_or(self.behaviour.redis.diskless_sync)
+    }
+
     /// Returns whether the node runs with `defect`.
     #[inline]
     pub(super) fn has(&self, defect: InjectedDefect) -> bool {

@@ -7,20 +7,65 @@
 
 use super::primary_link::ReplState;
 use super::{Effect, EventLoopTurn, Server};
-use crate::valkey::{ErrorKind, ErrorWording, LoadedFrom, ProcessEvent, ServerEvent};
+use crate::valkey::{
+    Command, CommandKind, ErrorKind, ErrorWording, Flags, LinkState, LoadedFrom, ProcessEvent,
+    ServerEvent,
+};
 use rebound_engine::{Duration, Time};
 
 /// The time to load the 2 MB after which a server polls for events
 /// (`loading-process-events-interval-bytes`, 8.0.1, `rdbLoadProgressCallback`). Small keys load at
 /// 10 to 40 MB a second.
-const LOADED_BETWEEN_EVENTS: Duration = Duration::millis(50);
+pub(super) const LOADED_BETWEEN_EVENTS: Duration = Duration::millis(50);
 
 /// A load in progress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct DatasetLoad {
     since: Time,
+    /// The end of the load. While a snapshot is still arriving, this is its `repl-timeout`.
     pub(super) until: Time,
-    from: LoadedFrom,
+    source: LoadSource,
+    /// The time of the next newline to the primary.
+    next_newline: Time,
+}
+
+/// The place from which a server reads its data.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+enum LoadSource {
+    File(LoadedFrom),
+    /// The link to the primary (`repl-diskless-load`).
+    Socket {
+        serves_old_data: bool,
+    },
+}
+
+impl DatasetLoad {
+    pub(super) fn next_wake(self) -> Time {
+        self.until.min(self.next_newline)
+    }
+
+    /// Returns whether a command gets `-LOADING`. A server that serves its old data refuses only
+    /// the commands with `NO_ASYNC_LOADING` (`processCommand`, 8.0.1, server.c).
+    pub(super) fn refuses(self, kind: CommandKind, flags: Flags) -> bool {
+        if self.source
+            != (LoadSource::Socket {
+                serves_old_data: true,
+            })
+        {
+            return !flags.any(Flags::LOADING);
+        }
+        matches!(
+            kind,
+            CommandKind::ReplicaOf
+                | CommandKind::Psync
+                | CommandKind::ClusterFailover
+                | CommandKind::ClusterSetSlot
+                | CommandKind::ClusterBumpEpoch
+                | CommandKind::ClusterMeet
+                | CommandKind::ClusterForget
+                | CommandKind::ClusterReplicate
+        )
+    }
 }
 
 impl Server {
@@ -41,24 +86,92 @@ impl Server {
         self.loading = Some(DatasetLoad {
             since: turn.now,
             until,
-            from,
+            source: LoadSource::File(from),
+            next_newline: match from {
+                LoadedFrom::Disk => Time::NEVER,
+                LoadedFrom::Primary => turn.now + LOADED_BETWEEN_EVENTS,
+            },
         });
         self.next_cron = self.next_cron.max(until);
         let loads = ProcessEvent::Loads { from, takes };
         turn.effects.push(Effect::Note(ServerEvent::Process(loads)));
     }
 
+    /// Starts loading a snapshot from the link. Call [`Self::continue_socket_load`] next.
+    pub(super) fn start_socket_load(
+        &mut self,
+        serves_old_data: bool,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        self.loading = Some(DatasetLoad {
+            since: turn.now,
+            until: turn.now,
+            source: LoadSource::Socket { serves_old_data },
+            next_newline: turn.now + LOADED_BETWEEN_EVENTS,
+        });
+        let loads = ProcessEvent::LoadsFromSocket { serves_old_data };
+        turn.effects.push(Effect::Note(ServerEvent::Process(loads)));
+    }
+
+    /// Handles more bytes of the snapshot. Loading overlaps the transfer, and a read times out after
+    /// `repl-timeout` (`connRecvTimeout`, 8.0.1, replication.c:2228).
+    pub(super) fn continue_socket_load(&mut self, more_follow: bool, turn: &EventLoopTurn<'_>) {
+        if let Some(loading) = &mut self.loading {
+            loading.until = if more_follow {
+                turn.now + turn.config.repl_timeout
+            } else {
+                turn.now.max(loading.since + turn.config.snapshot_load)
+            };
+            self.next_cron = loading.until;
+        }
+    }
+
+    /// Ends a load from the link, if there is one, and returns whether there was.
+    pub(super) fn abandon_socket_load(&mut self, turn: &EventLoopTurn<'_>) -> bool {
+        let was_loading = self.loads_from_socket();
+        if was_loading {
+            self.loading = None;
+            self.next_cron = turn.now + Duration(1);
+        }
+        was_loading
+    }
+
+    pub(super) fn loads_from_socket(&self) -> bool {
+        (self.loading).is_some_and(|loading| matches!(loading.source, LoadSource::Socket { .. }))
+    }
+
+    /// `replicationSendNewlineToPrimary` (8.0.1, replication.c): a replica that loads a snapshot
+    /// sends a newline every second, so that its primary does not time it out.
+    pub(super) fn keep_link_alive(&mut self, turn: &mut EventLoopTurn<'_>) {
+        if let Some(loading) = &mut self.loading
+            && loading.next_newline <= turn.now
+        {
+            loading.next_newline = turn.now + Duration::secs(1);
+            if self.link.state() == LinkState::Sync {
+                self.send_primary(Command::ReplNewline, turn);
+            }
+        }
+    }
+
     /// Returns whether the server is loading at startup. Meanwhile a cluster node accepts no bus
     /// connections (`clusterAcceptHandler`, 8.0.1, cluster_legacy.c:1403). The kernel completes
     /// them, and their data wait.
     pub(super) fn loads_from_disk(&self) -> bool {
-        (self.loading).is_some_and(|loading| loading.from == LoadedFrom::Disk)
+        (self.loading).is_some_and(|loading| loading.source == LoadSource::File(LoadedFrom::Disk))
     }
 
     /// Ends loading. After a full resync the link is up, and the first ACK starts the stream. If
     /// the connection closed meanwhile, the replica notices now and can resync partially from the
     /// loaded offset.
     pub(super) fn finish_loading(&mut self, turn: &mut EventLoopTurn<'_>) {
+        if self.loads_from_socket() {
+            if let ReplState::Transfer(..) = self.link.repl_state {
+                // The read has timed out.
+                turn.effects.push(Effect::LinkClose(self.link.number));
+                return self.link_lost(self.link.number, turn);
+            }
+            self.install_snapshot(false, turn);
+        }
         if let Some(loading) = self.loading.take() {
             // `whileBlockedCron` (8.0.1, server.c:1519) counts the skipped ticks.
             let period = 1_000_000_000 / u64::from(turn.config.hz);

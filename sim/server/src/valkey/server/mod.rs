@@ -12,13 +12,16 @@ mod cluster;
 mod cron;
 mod execute;
 mod failover;
+mod full_resync;
 mod info;
 mod interface;
 mod invariants;
 mod keys;
 mod loading;
 mod module;
+mod output_buffers;
 mod payloads;
+mod persistence;
 mod primary_link;
 mod process;
 mod redirect_epoch;
@@ -50,6 +53,7 @@ use self::client::{BlockingOperation, ServerClient};
 use self::cluster::Cluster;
 use self::info::RunId;
 use self::loading::DatasetLoad;
+use self::persistence::SaveSchedule;
 use self::primary_link::PrimaryLink;
 use self::replicas::{Backlog, Replica};
 use self::shutdown::PendingShutdown;
@@ -112,6 +116,11 @@ pub struct Server {
     ready_keys: Vec<u32>,
     data: Dataset,
     disk: PersistedNodeState,
+    saves: SaveSchedule,
+    /// [`Config::value_size`], for the many callers of `propagate` that have no configuration.
+    value_size: u32,
+    /// Subscribers whose socket buffer may be full.
+    backed_up: Vec<ConnSlot>,
     loading: Option<DatasetLoad>,
     /// A `SHUTDOWN` that is waiting for replicas.
     shutdown: Option<PendingShutdown>,
@@ -177,6 +186,9 @@ impl Server {
             ready_keys: Vec::new(),
             data: Dataset::default(),
             disk: PersistedNodeState::default(),
+            saves: SaveSchedule::default(),
+            value_size: 0,
+            backed_up: Vec::new(),
             loading: None,
             shutdown: None,
             unaccepted: VecDeque::new(),
@@ -204,7 +216,9 @@ impl Server {
         let mut server = Server::new(node);
         if spec.slots_move {
             server.data.track_writes_by_key();
-            server.disk.data.track_writes_by_key();
+            server.disk.rdb.data.track_writes_by_key();
+            server.disk.aof.written.track_writes_by_key();
+            server.disk.aof.synced.track_writes_by_key();
         }
         server.cluster = Some(Box::new(Cluster::new(node, spec)));
         server
@@ -258,7 +272,9 @@ impl Server {
         let waiting = self.postponed.len() + self.unblocked.len() + self.blocked.len();
         let stream = self.backlog.len() + self.held_stream.len();
         self.data.memory()
-            + self.disk.data.memory()
+            + self.disk.rdb.data.memory()
+            + self.disk.aof.written.memory()
+            + self.disk.aof.synced.memory()
             + DroppedWrites::memory(&self.dropped)
             + memory::of_list::<StreamEntry>(stream)
             + memory::of_list::<Input>(self.inbox.len())
@@ -277,7 +293,7 @@ impl Server {
     #[inline(always)]
     pub fn next_wake(&self) -> Time {
         if let Some(loading) = self.loading {
-            return loading.until;
+            return loading.next_wake();
         }
         if self
             .cluster
@@ -373,7 +389,7 @@ impl Server {
     #[inline(always)]
     fn time_events(&mut self, turn: &mut EventLoopTurn<'_>) {
         match self.loading {
-            Some(loading) if loading.until > turn.now => return,
+            Some(loading) if loading.until > turn.now => return self.keep_link_alive(turn),
             Some(_) => self.finish_loading(turn),
             None => {}
         }
@@ -412,9 +428,10 @@ impl Server {
         if self.failover.state != FailoverState::NoFailover {
             self.update_failover_status(turn);
         }
-        if !self.replicas.is_empty() {
-            self.flush_replicas(turn);
+        if turn.config.appendonly {
+            self.flush_append_only_file(turn);
         }
+        self.flush_replicas(turn);
     }
 
     /// Marks a connection to be closed at the end of the turn, after its pending output.
@@ -594,6 +611,7 @@ impl Server {
     pub fn canonicalize(&mut self, now: Time, config: &Config) {
         self.free.sort_unstable_by(|one, other| other.cmp(one));
         self.dropped.clear();
+        self.saves.canonicalize(config);
         for queue in [&mut self.postponed, &mut self.unblocked] {
             queue.reset_tickets();
         }

@@ -58,7 +58,8 @@ pub(super) struct PrimaryLink {
     pub(super) repl_state: ReplState,
     /// `repl_transfer_lastio`, and the last interaction once connected.
     pub(super) last_io: Time,
-    /// `repl_down_since`, or `None` if the link has never been up.
+    /// `repl_down_since`, or `None` if the link has not been up since the node started or was
+    /// promoted.
     pub(super) down_since: Option<Time>,
     /// The node synced before time zero and still owes the ACK that ends a full resync
     /// (`readSyncBulkPayload`, 8.0.1, replication.c:2392). After a partial resync, the first ACK
@@ -183,6 +184,8 @@ impl Server {
         self.increment_epoch(turn);
         self.disconnect_replicas();
         self.link.repl_state = ReplState::None;
+        self.link.down_since = None;
+        self.resume_append_only_file();
         self.trace_role(turn);
         self.stop_holding(turn);
     }
@@ -199,6 +202,7 @@ impl Server {
     }
 
     pub(super) fn close_link(&mut self, turn: &mut EventLoopTurn<'_>) {
+        self.abandon_socket_load(turn);
         if self.link.is_dialled() {
             turn.effects.push(Effect::LinkClose(self.link.number));
         }
@@ -282,9 +286,9 @@ impl Server {
                 }
             }
             ReplState::Transfer(..) => {
-                match turn.behaviour.snapshot_reader {
-                    SnapshotReader::EventLoop => self.connect_with_primary(turn),
-                    SnapshotReader::Thread => {}
+                let was_loading = self.abandon_socket_load(turn);
+                if was_loading || turn.behaviour.snapshot_reader == SnapshotReader::EventLoop {
+                    self.connect_with_primary(turn);
                 }
                 self.trace_role(turn);
             }
@@ -583,6 +587,7 @@ impl Server {
         let before = self.offset;
         self.offset = end;
         self.backlog.push(end, entry.op);
+        self.saves.count(entry.op);
         if turn.has(InjectedDefect::AcknowledgedAtOnce) {
             self.send_ack(turn);
         }

@@ -9,6 +9,7 @@ use crate::valkey::{
     GateVerdict, InjectedDefect, LinkState, RedirectDuringFailover, RedirectInMulti, Reply,
     Request, RequestTag, ServerEvent,
 };
+use rebound_engine::Duration;
 
 /// A single gate's decision on a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -258,7 +259,9 @@ impl Server {
                 }
             }
             Gate::MinReplicas => {
+                // `checkGoodReplicasStatus` (8.0.1, replication.c:4225)
                 if turn.config.min_replicas_to_write > 0
+                    && turn.config.min_replicas_max_lag > Duration::ZERO
                     && flags.any(Flags::WRITE)
                     && self.primary.is_none()
                     && self.good_replicas(turn) < turn.config.min_replicas_to_write
@@ -295,7 +298,7 @@ impl Server {
                 }
             }
             Gate::Loading => {
-                if self.loading.is_some() && !flags.any(Flags::LOADING) {
+                if (self.loading).is_some_and(|loading| loading.refuses(kind, flags)) {
                     return GateDecision::Reject(loading_error(turn.behaviour.wording));
                 }
             }

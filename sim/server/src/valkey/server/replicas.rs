@@ -2,12 +2,16 @@
 
 use std::collections::VecDeque;
 
+use super::output_buffers::OutputBuffer;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
     Addr, Demotion, EmptyReplStreamRule, FailoverState, Message, ReplOp, Reply, RequestTag,
     SnapshotId, StreamEntry,
 };
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
+
+/// The silence after which a replica, which acknowledges once a second, counts as not reading.
+const ACK_OVERDUE: Duration = Duration::secs(2);
 
 /// A replica's state at its primary.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -15,13 +19,28 @@ pub(super) enum ReplicaState {
     /// Waiting for a snapshot to start (`REPLICA_STATE_WAIT_BGSAVE_START`).
     WaitSave { since: Time },
     /// A snapshot is being written and sent (`REPLICA_STATE_WAIT_BGSAVE_END`).
-    Saving { until: Time, snapshot: SnapshotId },
+    Saving {
+        until: Time,
+        snapshot: SnapshotId,
+        target: SnapshotTarget,
+    },
     /// The snapshot was sent, and the replica counts as online
     /// (`updateReplicasWaitingBgsave`, 8.0.1, replication.c:1731); the stream starts at the first
     /// acknowledgement (`repl_start_cmd_stream_on_ack`).
     WaitAck,
     /// `REPLICA_STATE_ONLINE`, with the stream.
     Online,
+}
+
+/// The way in which a snapshot reaches the replicas (`rdb_child_type`).
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum SnapshotTarget {
+    /// It is written to the RDB file, and then sent.
+    Disk,
+    /// It is sent while it is written, and is short enough to be one message.
+    Socket,
+    /// It is sent while it is written, in parts.
+    SocketInParts,
 }
 
 /// A replica, as its primary sees it.
@@ -37,6 +56,8 @@ pub(super) struct Replica {
     pub(super) acked_at: Time,
     /// The offset up to which the stream has been sent.
     pub(super) sent: u64,
+    /// The offset at which its stream started.
+    pub(super) stream_start: u64,
 }
 
 impl Replica {
@@ -46,6 +67,12 @@ impl Replica {
             ReplicaState::WaitSave { .. } | ReplicaState::Saving { .. } => false,
             ReplicaState::WaitAck | ReplicaState::Online => true,
         }
+    }
+
+    /// Returns whether the replica is taken to read the stream as fast as it is sent.
+    #[inline]
+    pub(super) fn reads(&self, now: Time) -> bool {
+        self.state == ReplicaState::Online && now.since(self.acked_at) <= ACK_OVERDUE
     }
 
     /// Returns the time of the replica's next state change that needs no input.
@@ -70,6 +97,8 @@ pub(super) struct Backlog {
     /// `repl_backlog == NULL`, so no partial resync is possible. A restarted replica has no backlog
     /// until it connects.
     is_missing: bool,
+    /// The offset at which the replicas' output buffers were last checked.
+    checked: u64,
 }
 
 impl Backlog {
@@ -79,6 +108,7 @@ impl Backlog {
         self.start = offset;
         self.end = offset;
         self.is_missing = false;
+        self.checked = offset;
     }
 
     pub(super) fn starts_at(&self, offset: u64) -> bool {
@@ -181,6 +211,7 @@ impl Server {
         {
             replica.acked = replica.acked.max(offset);
             replica.acked_at = turn.now;
+            self.clients[slot.0 as usize].output = OutputBuffer::default();
             if replica.state == ReplicaState::WaitAck {
                 replica.state = ReplicaState::Online;
                 // `replicaStartCommandStream`
@@ -188,6 +219,14 @@ impl Server {
                     self.propagate(ReplOp::Ping);
                 }
             }
+        }
+    }
+
+    /// Handles an empty line, which counts as a sign of life (`processInlineBuffer`, 8.0.1,
+    /// networking.c).
+    pub(super) fn replica_sent_newline(&mut self, slot: ConnSlot, turn: &EventLoopTurn<'_>) {
+        if let Some(replica) = self.replicas.iter_mut().find(|it| it.slot == slot) {
+            replica.acked_at = turn.now;
         }
     }
 
@@ -212,10 +251,17 @@ impl Server {
         }
     }
 
-    /// Sends each replica its unsent part of the stream. Entries that were queued before a demotion
-    /// still drain.
+    /// Sends each replica its unsent part of the stream, and trims the backlog. Entries that were
+    /// queued before a demotion still drain.
     #[inline]
     pub(super) fn flush_replicas(&mut self, turn: &mut EventLoopTurn<'_>) {
+        // Valkey checks the limits whenever the stream grows.
+        if self.backlog.checked != self.offset {
+            self.backlog.checked = self.offset;
+            if !self.replicas.iter().all(|replica| replica.reads(turn.now)) {
+                self.limit_replica_buffers(turn);
+            }
+        }
         let mut least = u64::MAX;
         for replica in &mut self.replicas {
             if replica.state == ReplicaState::Online && replica.sent < self.offset {
@@ -227,11 +273,11 @@ impl Server {
             }
             least = least.min(replica.sent);
         }
-        self.backlog.trim(turn.config.repl_backlog_size, least);
+        self.backlog.trim(turn.backlog_size(), least);
     }
 
-    /// The primary's part of `replicationCron`. It sends newlines to replicas that wait for a
-    /// snapshot, and disconnects those that have been silent for `repl-timeout`.
+    /// The primary's part of `replicationCron`. It sends newlines or a part of the snapshot to the
+    /// replicas that wait for one, and disconnects those that have been silent for `repl-timeout`.
     ///
     /// It also adds a PING to the stream every `repl-ping-replica-period` runs (8.0.1,
     /// replication.c:4543). Only a failover with TIMEOUT, or a cluster's manual failover,
@@ -260,34 +306,38 @@ impl Server {
         let mut silent = Vec::new();
         for replica in &self.replicas {
             match replica.state {
-                ReplicaState::WaitSave { .. } => {
+                ReplicaState::WaitSave { .. }
+                | ReplicaState::Saving {
+                    target: SnapshotTarget::Disk,
+                    ..
+                } => {
                     let newline = Message::Reply {
                         tag: RequestTag::own(0),
                         reply: Reply::NewLine,
                     };
                     turn.effects.push(Effect::Send(replica.slot, newline));
                 }
-                ReplicaState::Online => {
+                ReplicaState::Saving {
+                    target: SnapshotTarget::SocketInParts,
+                    snapshot,
+                    ..
+                } => {
+                    let part = Message::Snapshot(snapshot.part());
+                    turn.effects.push(Effect::Send(replica.slot, part));
+                }
+                ReplicaState::Online | ReplicaState::WaitAck => {
                     if (self.clock).longer_than(timeout, replica.acked_at, turn.now) {
                         silent.push(replica.slot);
                     }
                 }
-                // A loading replica keeps the link alive with newlines
-                // (`replicationSendNewlineToPrimary`).
-                ReplicaState::Saving { .. } | ReplicaState::WaitAck => {}
+                ReplicaState::Saving { .. } => {}
             }
         }
         for slot in silent {
             self.replicas.retain(|replica| replica.slot != slot);
             self.close_asap(slot);
         }
-        // `shouldStartChildReplication` (8.0.1, replication.c:4680)
-        let delay = turn.config.repl_diskless_sync_delay;
-        let (clock, now) = (self.clock, turn.now);
-        let due = |replica: &Replica| matches!(replica.state, ReplicaState::WaitSave { since } if clock.seconds(since, now) >= delay);
-        if self.replicas.iter().any(due) {
-            self.start_save(turn);
-        }
+        self.start_pending_snapshot(turn);
     }
 }
 

@@ -7,8 +7,8 @@ use super::replicas::Replica;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    BaseVersion, ClusterFailover, Config, ErrorKind, NodeId, Persistence, ProcessEvent, ReplOp,
-    Reply, RequestTag, ServerEvent, Shutdown,
+    BaseVersion, BlockedClients, ClusterFailover, Config, ErrorKind, NodeId, Persistence,
+    ProcessEvent, ReplOp, Reply, RequestTag, ServerEvent, Shutdown,
 };
 use rebound_engine::Time;
 
@@ -18,7 +18,8 @@ pub(super) struct PendingShutdown {
     how: Shutdown,
     /// `shutdown_mstime`
     until: Time,
-    /// The clients that sent `SHUTDOWN`. They get a reply only if it is aborted.
+    /// The clients that sent `SHUTDOWN`. They get a reply only if it is aborted, or if the node
+    /// changes its primary.
     clients: Vec<(ConnSlot, RequestTag)>,
 }
 
@@ -78,6 +79,28 @@ impl Server {
         Reply::Ok
     }
 
+    /// The part of `disconnectAllBlockedClients` (8.0.1, blocked.c:279) for the clients that wait
+    /// in `SHUTDOWN`. The shutdown continues without them. In 9.x a cluster node unblocks only
+    /// clients that wait for a key (`disconnectOrRedirectAllBlockedClients`, 9.1.2, blocked.c:341).
+    pub(super) fn unblock_shutdown_clients(&mut self, turn: &mut EventLoopTurn<'_>) {
+        let redirects = turn.behaviour.blocked_clients == BlockedClients::RedirectAtCompletion;
+        let Some(shutdown) = &mut self.shutdown else {
+            return;
+        };
+        let stays = |(slot, _): &(ConnSlot, RequestTag)| {
+            redirects && (self.cluster.is_some() || self.clients[slot.0 as usize].readonly)
+        };
+        let unblocked: Vec<_> = shutdown.clients.extract_if(.., |it| !stays(it)).collect();
+        for (slot, tag) in unblocked {
+            if self.clients[slot.0 as usize].is_open() {
+                self.reply(slot, tag, Reply::Error(ErrorKind::Unblocked), turn);
+                if slot != ConnSlot::OPERATOR {
+                    self.close_asap(slot);
+                }
+            }
+        }
+    }
+
     /// The shutdown check in `serverCron`: exits once the replicas have caught up or the timeout
     /// has expired. Returns whether the process exits.
     pub(super) fn shutdown_cron(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
@@ -114,6 +137,7 @@ impl Server {
         if !how.nosave && self.loading.is_none() && saves(turn.config) {
             self.save();
         }
+        self.suspend_append_only_file(turn.config);
         // `flushReplicasOutputBuffers`
         self.flush_replicas(turn);
         turn.effects.push(Effect::Exit);
@@ -151,7 +175,9 @@ impl Server {
 fn saves(config: &Config) -> bool {
     match config.persistence {
         Persistence::None => false,
-        Persistence::LastSync | Persistence::Everything => true,
+        Persistence::LastSync | Persistence::Everything => {
+            (config.save.as_ref()).is_none_or(|points| !points.0.is_empty())
+        }
     }
 }
 

@@ -1,12 +1,13 @@
 //! Storage for the snapshots that full resyncs and slot migrations send.
 
-use crate::valkey::{Dataset, SnapshotId};
+use crate::valkey::{BaseVersion, Dataset, SnapshotId};
 
 /// The snapshots of a run, indexed by [`SnapshotId`].
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Snapshots {
     datasets: Vec<Dataset>,
-    used: usize,
+    /// The RDB version of each snapshot in use.
+    rdb_versions: Vec<u8>,
     /// The size of the snapshots in use, in bytes.
     memory: u64,
 }
@@ -14,7 +15,7 @@ pub struct Snapshots {
 impl Snapshots {
     /// Removes all snapshots and keeps their allocations.
     pub fn clear(&mut self) {
-        self.used = 0;
+        self.rdb_versions.clear();
         self.memory = 0;
     }
 
@@ -23,17 +24,23 @@ impl Snapshots {
         self.memory
     }
 
-    pub(super) fn store(&mut self, data: &Dataset) -> SnapshotId {
-        if self.used == self.datasets.len() {
+    /// Stores a snapshot that a server of version `by` has taken.
+    pub(super) fn store(&mut self, data: &Dataset, by: BaseVersion) -> SnapshotId {
+        let index = self.rdb_versions.len();
+        if index == self.datasets.len() {
             self.datasets.push(Dataset::default());
         }
-        self.datasets[self.used].copy_from(data);
-        self.used += 1;
+        self.datasets[index].copy_from(data);
+        self.rdb_versions.push(by.oldest_rdb_version_sent());
         self.memory += data.memory();
-        SnapshotId((self.used - 1) as u32)
+        SnapshotId(index as u32)
     }
 
     pub(super) fn get(&self, id: SnapshotId) -> &Dataset {
-        &self.datasets[id.0 as usize]
+        &self.datasets[id.index()]
+    }
+
+    pub(super) fn rdb_version(&self, id: SnapshotId) -> u8 {
+        self.rdb_versions[id.index()]
     }
 }

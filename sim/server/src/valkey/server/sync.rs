@@ -1,12 +1,11 @@
-//! The serving side of `PSYNC`, and both sides of a full resync.
+//! The serving side of `PSYNC`, including the snapshot of a full resync.
 
-use super::primary_link::ReplState;
-use super::replicas::{Replica, ReplicaState};
+use super::loading::LOADED_BETWEEN_EVENTS;
+use super::replicas::{Replica, ReplicaState, SnapshotTarget};
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    DropCause, DroppedWrites, Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState,
-    LoadedFrom, Message, Promotion, PromotionCheck, ReplId, Reply, RequestTag, Resync, ServerEvent,
-    SnapshotId, SnapshotReader,
+    Epoch, ErrorKind, FailoverState, InjectedDefect, LinkState, Message, Promotion, PromotionCheck,
+    ReplId, Reply, RequestTag, Resync, ServerEvent,
 };
 
 impl Server {
@@ -73,6 +72,7 @@ impl Server {
             acked: 0,
             acked_at: turn.now,
             sent: 0,
+            stream_start: offset.saturating_sub(1),
         };
         let how = self.try_partial_resync(replid, offset, turn);
         if let Some(peer) = self.clients[slot.0 as usize].peer {
@@ -104,10 +104,44 @@ impl Server {
         replica.state = ReplicaState::WaitSave { since: turn.now };
         replica.sent = self.offset;
         self.replicas.push(replica);
-        if turn.config.repl_diskless_sync_delay.0 == 0 || !turn.behaviour.redis.diskless_sync {
+        self.serve_waiting_replica(turn);
+        None
+    }
+
+    /// The end of `syncCommand` (8.0.1, replication.c:1165): a replica joins a snapshot that is
+    /// being written to the disk for another replica. It waits for any other snapshot to end.
+    fn serve_waiting_replica(&mut self, turn: &mut EventLoopTurn<'_>) {
+        let on_disk = self.replicas.iter().find(|replica| {
+            matches!(
+                replica.state,
+                ReplicaState::Saving {
+                    target: SnapshotTarget::Disk,
+                    ..
+                }
+            )
+        });
+        let is_delayed = turn.diskless_sync() && turn.config.repl_diskless_sync_delay.0 > 0;
+        if let Some(other) = on_disk {
+            self.announce_snapshot(other.state, other.sent, turn);
+        } else if !is_delayed && !self.has_child() {
             self.start_save(turn);
         }
-        None
+    }
+
+    /// `replicationStartPendingFork` and `shouldStartChildReplication` (8.0.1, replication.c:4678)
+    pub(super) fn start_pending_snapshot(&mut self, turn: &mut EventLoopTurn<'_>) {
+        let (mut waiting, mut is_due) = (0, !turn.diskless_sync());
+        for replica in &self.replicas {
+            if let ReplicaState::WaitSave { since } = replica.state {
+                waiting += 1;
+                is_due |=
+                    self.clock.seconds(since, turn.now) >= turn.config.repl_diskless_sync_delay;
+            }
+        }
+        is_due |= (1..=waiting).contains(&turn.config.repl_diskless_sync_max_replicas);
+        if waiting > 0 && is_due && !self.has_child() {
+            self.start_save(turn);
+        }
     }
 
     /// `primaryTryPartialResynchronization` (8.0.1, replication.c:830)
@@ -138,92 +172,79 @@ impl Server {
     }
 
     /// `startBgsaveForReplication`: takes one snapshot for all waiting replicas.
-    pub(super) fn start_save(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let snapshot = turn.snapshots.store(&self.data);
-        let (replid, offset) = (self.replid, self.offset);
-        let epoch = self.advertised_epoch(turn);
-        let until = turn.now + turn.config.snapshot_save;
+    fn start_save(&mut self, turn: &mut EventLoopTurn<'_>) {
+        let target = if !turn.diskless_sync() {
+            self.start_background_save(turn);
+            SnapshotTarget::Disk
+        } else if turn.config.snapshot_save < LOADED_BETWEEN_EVENTS {
+            SnapshotTarget::Socket
+        } else {
+            SnapshotTarget::SocketInParts
+        };
+        let state = ReplicaState::Saving {
+            until: turn.now + turn.config.snapshot_save,
+            snapshot: turn.snapshots.store(&self.data, turn.behaviour.base),
+            target,
+        };
+        self.announce_snapshot(state, self.offset, turn);
+    }
+
+    /// `replicationSetupReplicaForFullResync`: puts the waiting replicas into `state`, for a
+    /// snapshot at `offset`.
+    fn announce_snapshot(
+        &mut self,
+        state: ReplicaState,
+        offset: u64,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        let reply = Message::Reply {
+            tag: RequestTag::own(0),
+            reply: Reply::FullResync {
+                replid: self.replid,
+                offset: offset.into(),
+                epoch: self.advertised_epoch(turn),
+            },
+        };
         for replica in &mut self.replicas {
-            if matches!(replica.state, ReplicaState::WaitSave { .. }) {
-                replica.state = ReplicaState::Saving { until, snapshot };
-                replica.sent = offset;
-                let reply = Message::Reply {
-                    tag: RequestTag::own(0),
-                    reply: Reply::FullResync {
-                        replid,
-                        offset: offset.into(),
-                        epoch,
-                    },
-                };
-                turn.effects.push(Effect::Send(replica.slot, reply));
+            if !matches!(replica.state, ReplicaState::WaitSave { .. }) {
+                continue;
+            }
+            replica.state = state;
+            replica.sent = offset;
+            replica.stream_start = offset;
+            turn.effects.push(Effect::Send(replica.slot, reply));
+            if let ReplicaState::Saving {
+                target: SnapshotTarget::SocketInParts,
+                snapshot,
+                ..
+            } = state
+            {
+                let part = Message::Snapshot(snapshot.part());
+                turn.effects.push(Effect::Send(replica.slot, part));
             }
         }
     }
 
-    /// Sends snapshots that have been written.
+    /// Sends snapshots that have been written, and starts the next one.
     #[inline]
     pub(super) fn advance_snapshots(&mut self, turn: &mut EventLoopTurn<'_>) {
+        let mut has_ended = false;
         for replica in &mut self.replicas {
-            if let ReplicaState::Saving { until, snapshot } = replica.state
+            if let ReplicaState::Saving {
+                until, snapshot, ..
+            } = replica.state
                 && until <= turn.now
             {
                 replica.state = ReplicaState::WaitAck;
                 replica.acked_at = turn.now;
                 turn.effects
                     .push(Effect::Send(replica.slot, Message::Snapshot(snapshot)));
+                has_ended = true;
             }
         }
-    }
-
-    /// Handles the arrival of the snapshot at a replica.
-    pub(super) fn receive_snapshot(&mut self, snapshot: SnapshotId, turn: &mut EventLoopTurn<'_>) {
-        let ReplState::Transfer(replid, offset) = self.link.repl_state else {
-            return;
-        };
-        self.link.repl_state = ReplState::Received {
-            replid,
-            offset,
-            snapshot,
-            closed: false,
-        };
-        match turn.behaviour.snapshot_reader {
-            SnapshotReader::EventLoop => self.load_snapshot(turn),
-            // The next `replicationCron` loads it.
-            SnapshotReader::Thread => {}
+        if has_ended {
+            self.finish_background_save(turn);
+            self.start_pending_snapshot(turn);
         }
-    }
-
-    /// Replaces the dataset with the snapshot and starts loading (`readSyncBulkPayload`, 8.0.1,
-    /// replication.c). Only at this point does the node drop its cached primary and disconnect its
-    /// replicas (`replicationAttachToNewPrimary`, 8.0.1, replication.c:1981).
-    pub(super) fn load_snapshot(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let ReplState::Received {
-            replid,
-            offset,
-            snapshot,
-            closed: _,
-        } = self.link.repl_state
-        else {
-            return;
-        };
-        self.cached = None;
-        self.disconnect_replicas();
-        let snapshot = turn.snapshots.get(snapshot);
-        if let Some(of) = self.primary {
-            self.dropped.extend(DroppedWrites::between(
-                turn.now,
-                DropCause::BySnapshot { of },
-                (self.offset, &self.data),
-                (offset, snapshot),
-            ));
-        }
-        self.data.copy_from(snapshot);
-        self.touch_all_watched();
-        self.replid = replid;
-        self.replid2 = None;
-        self.offset = offset;
-        self.backlog.start_at(offset);
-        self.save();
-        self.start_loading(LoadedFrom::Primary, turn.config.snapshot_load, turn);
     }
 }

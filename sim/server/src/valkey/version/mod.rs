@@ -14,6 +14,7 @@ mod redis_rules;
 mod remedy;
 mod rule;
 mod spelling;
+mod storage;
 
 pub use base::BaseVersion;
 pub use behaviour::{

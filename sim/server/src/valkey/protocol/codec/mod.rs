@@ -183,7 +183,9 @@ impl CommandParser<'_> {
             ("SHUTDOWN", [word]) if is(word, "ABORT") => Command::ShutdownAbort,
             ("SHUTDOWN", _) => shutdown(arguments)?,
             ("CONFIG", [word]) if is(word, "REWRITE") => Command::ConfigRewrite,
-            ("CONFIG", [word, key, value]) if is(word, "SET") => config_set(key, value)?,
+            ("CONFIG", [word, key, value @ ..]) if is(word, "SET") && !value.is_empty() => {
+                config_set(key, &value.join(" "))?
+            }
             ("CLIENT PAUSE", [ms]) => Command::ClientPause(PauseKind::All, milliseconds(ms)?),
             ("CLIENT PAUSE", [ms, kind]) => {
                 let kinds = [PauseKind::Write, PauseKind::All].map(|kind| (kind.name(), kind));
@@ -413,6 +415,8 @@ fn config_set(name: &str, value: &str) -> Result<Command, String> {
         .map(|key| (key.name(), *key))
         .collect();
     let parameter = keyword("parameter", "parameters", name, &known)?;
+    let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
+    let value = unquoted('"').or(unquoted('\'')).unwrap_or(value);
     let setting = ConfigSetting::read(parameter, value);
     setting.map(Command::ConfigSet).map_err(|expected| {
         let (name, value) = (parameter.name(), quoted(value));
@@ -546,6 +550,8 @@ pub enum CommandToken<'a> {
     Value(WriteId),
     /// One argument that the syntax requires and the model ignores. Traces omit it.
     Filler(&'a str),
+    /// One argument, which may be empty or contain spaces.
+    Text(&'a str),
 }
 
 /// The reason why a command cannot be sent to a real server.
@@ -599,7 +605,7 @@ pub fn encode(
         }
         CommandToken::Node(node) => words.push(cluster_id(node)),
         CommandToken::Value(write) => words.push(write.payload()),
-        CommandToken::Filler(text) => words.push(text.to_owned()),
+        CommandToken::Filler(text) | CommandToken::Text(text) => words.push(text.to_owned()),
     })?;
     Ok(words)
 }
@@ -667,7 +673,7 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         Command::ClientCapaBare => out(&[Keywords("CLIENT CAPA")]),
         Command::ConfigSet(setting) => {
             let key = Keywords(setting.parameter.name());
-            out(&[name, key, Keywords(&setting.text())]);
+            out(&[name, key, CommandToken::Text(&setting.text())]);
         }
         Command::Failover {
             to,
@@ -756,6 +762,7 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         | Command::ReplConfCapa
         | Command::ReplConfVersion
         | Command::ReplConfAck(_)
+        | Command::ReplNewline
         | Command::ClusterSyncSlots(_)
         | Command::Hello(_)
         | Command::Sentinel(SentinelQuery::IsPrimaryDown { .. })

@@ -5,7 +5,6 @@ use super::{MigratingSlotsOwner, MigrationJob, MigrationJobSide};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::server::cluster::manual_failover;
 use crate::valkey::server::execute::stream_bytes;
-use crate::valkey::server::replicas::{Replica, ReplicaState};
 use crate::valkey::{
     AddressBook, Command, Effect, ErrorKind, ErrorWording, EventLoopTurn, Input, Message,
     MigrationFailure, MigrationStep, NodeId, PrimaryLinkId, ReplOp, Reply, Request, Server,
@@ -331,12 +330,6 @@ impl Server {
                 .is_for(turn.now, PausePurpose::DuringSlotMigration)
     }
 
-    /// `hasActiveChildProcess`
-    fn has_child(&self) -> bool {
-        let saves = |replica: &Replica| matches!(replica.state, ReplicaState::Saving { .. });
-        self.replicas.iter().any(saves)
-    }
-
     /// The steps that wait for `clusterCron`: starting the snapshot once no other child process
     /// runs, reaping its child, and retrying the pause.
     pub(super) fn export_cron(&mut self, job: &mut MigrationJob, turn: &mut EventLoopTurn<'_>) {
@@ -346,7 +339,7 @@ impl Server {
         if export.state == ExportState::WaitingToSnapshot && !self.has_child() {
             export.state = ExportState::Snapshotting {
                 until: turn.now + turn.config.snapshot_save,
-                snapshot: turn.snapshots.store(&self.data),
+                snapshot: turn.snapshots.store(&self.data, turn.behaviour.base),
             };
         } else if export.state == ExportState::Snapshotted {
             export.state = ExportState::Streaming;

@@ -1,0 +1,263 @@
+//! Full resyncs that are long, fail or repeat, and the settings that govern them.
+
+use rebound_conform::harness::{A, B, C, Harness};
+use rebound_engine::Duration;
+use rebound_sim::valkey::{
+    AddressBook, Command, Config, DisklessLoad, ErrorKind, LinkState, NodeId, Persistence,
+    ProcessEvent, Reply, Resync, ServerEvent,
+};
+
+fn link(harness: &Harness, node: NodeId) -> LinkState {
+    harness.server(node).replication_status().link
+}
+
+fn full_resyncs(harness: &Harness) -> usize {
+    let is_full = |(_, event): &&(_, ServerEvent)| matches!(event, ServerEvent::Resync { how, .. } if *how != Resync::Partial);
+    harness.events.iter().filter(is_full).count()
+}
+
+fn has(harness: &Harness, wanted: impl Fn(ProcessEvent) -> bool) -> bool {
+    let mut events = harness.events.iter();
+    events.any(|(_, event)| matches!(event, ServerEvent::Process(event) if wanted(*event)))
+}
+
+/// Writes `count` keys on `A`, one every `gap`.
+fn write(harness: &mut Harness, count: u32, gap: Duration) {
+    let client = harness.connect(A);
+    for key in 0..count {
+        let set = harness.set_key(key);
+        assert_eq!(harness.ask(client, set), Some(Reply::Ok));
+        harness.advance(gap);
+    }
+}
+
+/// Returns servers with one key, of which `B` has just started a full resync.
+fn resyncing(version: &str, tune: impl Fn(&mut Config)) -> Harness {
+    let mut harness = Harness::with(version, 2, |config| {
+        config.repl_diskless_sync_delay = Duration::ZERO;
+        tune(config);
+    });
+    write(&mut harness, 1, Duration::millis(10));
+    // A promotion gives `B` a replication ID that `A` does not know.
+    let admin = harness.connect(B);
+    harness.ask(admin, Command::ReplicaOf(None));
+    harness.events.clear();
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+    harness
+}
+
+#[test]
+fn a_snapshot_and_a_load_may_take_longer_than_repl_timeout() {
+    for version in ["6.2", "8.0.1", "9.1"] {
+        for diskless in [true, false] {
+            let mut harness = resyncing(version, |config| {
+                config.repl_diskless_sync = Some(diskless);
+                config.repl_timeout = Duration::secs(3);
+                config.repl_ping_replica_period = 1;
+                config.snapshot_save = Duration::secs(12);
+                config.snapshot_load = Duration::secs(12);
+            });
+            harness.advance(Duration::secs(23));
+            assert_eq!(link(&harness, B), LinkState::Sync, "{version}");
+            harness.advance(Duration::secs(3));
+            assert_eq!(link(&harness, B), LinkState::Up, "{version}");
+            let resyncs =
+                |(_, event): &&(_, ServerEvent)| matches!(event, ServerEvent::Resync { .. });
+            assert_eq!(harness.events.iter().filter(resyncs).count(), 1);
+        }
+    }
+}
+
+#[test]
+fn a_replica_that_is_silent_before_its_first_ack_is_dropped() {
+    let mut harness = resyncing("8.0.1", |config| config.repl_timeout = Duration::secs(3));
+    harness.stop(B, true);
+    harness.advance(Duration::secs(2));
+    assert!(harness.server(A).has_online(AddressBook::of(B)));
+    harness.advance(Duration::secs(4));
+    assert!(!harness.server(A).has_online(AddressBook::of(B)));
+}
+
+#[test]
+fn a_replica_loads_only_the_rdb_versions_that_it_knows() {
+    for (primary, replica, loads) in [
+        ("9.0", "8.1", false),
+        ("9.1", "8.1", true),
+        ("9.1", "6.2", false),
+        ("8.0.1", "7.2.7", true),
+        ("7.2.7", "6.2", false),
+        ("6.2", "9.1", true),
+        ("redis-7.4", "8.1", false),
+    ] {
+        let mut harness = resyncing(primary, |_| {});
+        harness.install(B, replica);
+        harness.advance(Duration::secs(2));
+        let case = format!("{primary} to {replica}");
+        assert_eq!(link(&harness, B) == LinkState::Up, loads, "{case}");
+        assert_eq!(full_resyncs(&harness) > 2, !loads, "{case}");
+        let keys = harness.server(B).data().keys().count();
+        assert_eq!(keys, usize::from(loads), "{case}");
+    }
+}
+
+#[test]
+fn writes_during_a_snapshot_can_exceed_the_replicas_output_buffer() {
+    // 1 MB accumulates during each snapshot. The backlog's size is a lower bound of a hard limit.
+    for (limit, backlog, hard) in [
+        ("replica 512kb 0 0", 16_384, Some(true)),
+        ("replica 0 128kb 1", 16_384, Some(false)),
+        ("replica 512kb 0 0", 2 << 20, None),
+        ("replica 2mb 128kb 10", 16_384, None),
+    ] {
+        let mut harness = resyncing("8.0.1", |config| {
+            config.client_output_buffer_limit = limit.parse().expect("a limit");
+            config.repl_backlog_size = backlog;
+            config.snapshot_save = Duration::secs(5);
+            config.value_size = 20_000;
+        });
+        write(&mut harness, 120, Duration::millis(100));
+        for kind in [true, false] {
+            let is_full = |event| matches!(event, ProcessEvent::OutputBufferFull { hard, .. } if hard == kind);
+            assert_eq!(has(&harness, is_full), hard == Some(kind), "{limit}");
+        }
+        assert_eq!(
+            link(&harness, B) == LinkState::Up,
+            hard.is_none(),
+            "{limit}"
+        );
+    }
+}
+
+#[test]
+fn a_replica_that_stops_reading_exceeds_its_output_buffer() {
+    let mut harness = Harness::with("8.0.1", 2, |config| {
+        config.client_output_buffer_limit = "replica 16mb 0 0".parse().expect("a limit");
+        config.value_size = 1 << 20;
+    });
+    write(&mut harness, 100, Duration::millis(10));
+    harness.advance(Duration::secs(1));
+    harness.stop(B, true);
+    write(&mut harness, 19, Duration::millis(200));
+    assert!(harness.server(A).has_online(AddressBook::of(B)));
+    write(&mut harness, 1, Duration::ZERO);
+    assert!(!harness.server(A).has_online(AddressBook::of(B)));
+}
+
+#[test]
+fn the_default_backlog_depends_on_the_version() {
+    for (version, full) in [("7.2.7", 1), ("8.0.1", 0)] {
+        let mut harness = Harness::with(version, 2, |config| config.value_size = 1 << 20);
+        harness.kill(B);
+        write(&mut harness, 3, Duration::millis(10));
+        harness.events.clear();
+        harness.start(B);
+        harness.advance(Duration::secs(1));
+        assert_eq!(full_resyncs(&harness), full, "{version}");
+    }
+}
+
+#[test]
+fn enough_waiting_replicas_or_a_snapshot_on_disk_end_the_delay() {
+    for (diskless, max_replicas, up) in [
+        (true, 0, false),
+        (true, 3, false),
+        (true, 2, true),
+        (false, 0, true),
+    ] {
+        let mut harness = Harness::with("8.0.1", 3, |config| {
+            config.persistence = Persistence::None;
+            config.repl_diskless_sync = Some(diskless);
+            config.repl_diskless_sync_max_replicas = max_replicas;
+        });
+        for node in [B, C] {
+            harness.kill(node);
+            harness.start(node);
+        }
+        harness.advance(Duration::secs(2));
+        for node in [B, C] {
+            assert_eq!(link(&harness, node) == LinkState::Up, up, "{max_replicas}");
+        }
+    }
+}
+
+#[test]
+fn a_diskless_load_overlaps_the_transfer_and_may_lose_the_data() {
+    let loading = Some(Reply::Error(ErrorKind::Loading));
+    for (mode, from_socket, keys) in [
+        (DisklessLoad::Disabled, false, 1),
+        (DisklessLoad::OnEmptyDb, false, 1),
+        (DisklessLoad::Swapdb, true, 1),
+        (DisklessLoad::FlushBeforeLoad, true, 0),
+    ] {
+        let slow = |config: &mut Config| {
+            config.repl_diskless_load = mode;
+            config.snapshot_save = Duration::secs(4);
+            config.snapshot_load = Duration::secs(3);
+        };
+        let mut harness = resyncing("8.1.1", slow);
+        harness.advance(Duration::secs(2));
+        let client = harness.connect(B);
+        let reply = harness.ask(client, Command::Get(0));
+        assert_eq!(reply == loading, from_socket, "{mode:?}");
+        harness.advance(Duration::secs(3));
+        assert_eq!(link(&harness, B) == LinkState::Up, from_socket, "{mode:?}");
+
+        let mut harness = resyncing("8.1.1", slow);
+        harness.advance(Duration::secs(2));
+        harness.kill(A);
+        harness.advance(Duration::secs(1));
+        let client = harness.connect(B);
+        let reply = harness.ask(client, Command::DbSize);
+        assert_eq!(reply, Some(Reply::Int(keys)), "{mode:?}");
+    }
+}
+
+#[test]
+fn swapdb_serves_old_data_of_the_same_replication_history() {
+    let mut harness = Harness::with("8.0.1", 3, |config| {
+        config.repl_diskless_load = DisklessLoad::Swapdb;
+        config.repl_diskless_sync_delay = Duration::ZERO;
+        config.repl_backlog_size = 1;
+        config.snapshot_save = Duration::secs(4);
+    });
+    harness.kill(B);
+    write(&mut harness, 3, Duration::millis(10));
+    harness.start(B);
+    harness.advance(Duration::secs(2));
+    let client = harness.connect(B);
+    assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(0)));
+    let promotion = harness.ask(client, Command::ReplicaOf(None));
+    assert_eq!(promotion, Some(Reply::Error(ErrorKind::Loading)));
+    harness.advance(Duration::secs(3));
+    assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(3)));
+}
+
+#[test]
+fn a_max_lag_of_zero_turns_min_replicas_off() {
+    let mut harness = Harness::with("8.0.1", 1, |config| {
+        config.min_replicas_to_write = 1;
+        config.min_replicas_max_lag = Duration::ZERO;
+    });
+    write(&mut harness, 1, Duration::ZERO);
+}
+
+#[test]
+fn a_promotion_forgets_when_the_link_went_down() {
+    let mut harness = Harness::new("8.0.1", 2);
+    harness.kill(A);
+    harness.advance(Duration::secs(3));
+    let admin = harness.connect(B);
+    harness.ask(admin, Command::ReplicaOf(None));
+    harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+    let info = harness.ask(admin, Command::Info);
+    assert!(
+        matches!(
+            info,
+            Some(Reply::Info {
+                link_down_seconds: -1,
+                ..
+            })
+        ),
+        "{info:?}"
+    );
+}

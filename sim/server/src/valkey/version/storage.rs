@@ -1,0 +1,73 @@
+//! The snapshot formats and the default backlog size of each version.
+
+use std::ops::Range;
+
+use super::base::BaseVersion;
+
+/// The RDB versions that Valkey leaves to Redis (`rdbIsForeignVersion`, 9.1.2, rdb.h).
+const FOREIGN_RDB_VERSIONS: Range<u8> = 12..80;
+
+impl BaseVersion {
+    /// `RDB_VERSION` (rdb.h). Redis 7.0 has 10, but shares its behaviour with 7.2.
+    const fn rdb_version(self) -> u8 {
+        match self {
+            BaseVersion::V6_2_7 | BaseVersion::V6_2 => 9,
+            BaseVersion::V7_2_7
+            | BaseVersion::V8_0_0Rc1
+            | BaseVersion::V8_0_1
+            | BaseVersion::V8_0_9
+            | BaseVersion::V8_1_1
+            | BaseVersion::V8_1 => 11,
+            BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2 => 80,
+            // From the files that 7.4.7, 8.6 and 8.8.0 write, and the source of 8.0-m01.
+            BaseVersion::Redis7_4 | BaseVersion::Redis8_0 => 12,
+            BaseVersion::Redis8_6 => 13,
+            BaseVersion::Redis8_8 => 14,
+        }
+    }
+
+    /// Returns the oldest RDB version in which a primary sends a snapshot. From 9.1 on it adapts to
+    /// the replica, down to 11 (`replicaRdbVersion`, 9.1.2, replication.c:219).
+    pub(crate) const fn oldest_rdb_version_sent(self) -> u8 {
+        if matches!(self, BaseVersion::V9_1 | BaseVersion::V9_2) {
+            11
+        } else {
+            self.rdb_version()
+        }
+    }
+
+    /// `rdbIsVersionAccepted` (9.1.2, rdb.c:85), with `rdb-version-check strict`.
+    pub(crate) fn loads_rdb_version(self, version: u8) -> bool {
+        let is_foreign = self.rdb_version() >= FOREIGN_RDB_VERSIONS.end
+            && FOREIGN_RDB_VERSIONS.contains(&version);
+        version <= self.rdb_version() && !is_foreign
+    }
+
+    /// Returns whether a replica checks a snapshot's version before it deletes its own data
+    /// (`RDBFLAGS_EMPTY_DATA`, 9.1.2, rdb.c:3203).
+    pub(crate) const fn checks_rdb_version_first(self) -> bool {
+        self.rdb_version() >= FOREIGN_RDB_VERSIONS.end
+    }
+
+    /// Returns the default of `repl-backlog-size` (7.2.7, config.c:3207; 8.0.1, config.c:3230).
+    pub(crate) const fn default_backlog_size(self) -> u64 {
+        match self {
+            // PR 911 came after the first release candidate.
+            BaseVersion::V6_2_7
+            | BaseVersion::V6_2
+            | BaseVersion::V7_2_7
+            | BaseVersion::V8_0_0Rc1
+            | BaseVersion::Redis7_4
+            | BaseVersion::Redis8_0
+            | BaseVersion::Redis8_6
+            | BaseVersion::Redis8_8 => 1 << 20,
+            BaseVersion::V8_0_1
+            | BaseVersion::V8_0_9
+            | BaseVersion::V8_1_1
+            | BaseVersion::V8_1
+            | BaseVersion::V9_0
+            | BaseVersion::V9_1
+            | BaseVersion::V9_2 => 10 << 20,
+        }
+    }
+}
