@@ -122,12 +122,13 @@ fn the_initial_ping_times_are_random() {
     assert!(after[15] < 2_400 && after[45] > 2_600, "{after:?}");
 }
 
-/// An idle replica has acknowledged everything, and nothing is added in the first seconds.
+/// An idle replica has acknowledged everything, as long as no `PING` enters the stream.
 #[test]
 fn an_idle_failover_takes_milliseconds_from_the_beginning_on() {
     for at in ["20ms", "300ms", "1s"] {
         let text = format!(
-            r#"{{"name": "idle", "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}],
+            r#"{{"name": "idle", "config": {{"repl-ping-replica-period": 1000000}},
+                "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}],
                 "timeline": [{{"at": "{at}", "do": {{"command": {{"node": "old", "run": ["FAILOVER TO new 6379"]}}}}}}],
                 "phases": {{"faults_until": "2s", "load_until": "2s"}}}}"#
         );
@@ -193,7 +194,7 @@ fn a_fault_of_a_dead_process_leaves_the_next_one_alone() {
 /// dropped from 2,913 ms after the last write on, with a `repl-timeout` of 2 s.
 #[test]
 fn a_time_out_in_whole_seconds_may_end_early() {
-    let text = r#"{"name": "silent", "config": {"repl-timeout": "2s"},
+    let text = r#"{"name": "silent", "config": {"repl-timeout": "2s", "repl-ping-replica-period": 1000000},
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["SET 1 x"]}}}],
         "phases": {"faults_until": "5s", "load_until": "5s"}}"#;
