@@ -66,9 +66,25 @@ pub fn check_modelled(overrides: &[ScenarioOverride]) -> Result<(), Failure> {
 ///
 /// # Errors
 /// A message that names the step.
-pub fn check_runnable(plan: &Plan, behaviour: &Behaviour) -> Result<(), Failure> {
-    if behaviour.binaries().is_none() {
+pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), Failure> {
+    if let Some(binaries) = behaviour.binaries() {
+        let builds = binaries.builds();
+        match (
+            builds.iter().filter(|it| it.node.is_none()).count(),
+            plan.changes_versions(),
+        ) {
+            (2.., false) => return Err(Failure::usage(super::servers::SEVERAL_SERVERS)),
+            (1, true) => print_message(&format!(
+                "warning: {} restarts with another version, but each process keeps its binary; \
+                 give --server once for each version",
+                plan.name
+            )),
+            _ => {}
+        }
+    } else {
         check_modelled(&plan.overrides)?;
+        (plan.check_shutdown_options(behaviour))
+            .map_err(|why| Failure::usage(format!("{}: {why}", plan.path)))?;
     }
     match plan.needs_real_servers() {
         Some(place) if behaviour.binaries().is_none() => Err(Failure::usage(format!(

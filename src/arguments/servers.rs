@@ -20,7 +20,8 @@ use crate::output::{print_message, print_multiline};
 #[derive(Args, Clone, Default)]
 pub struct ServerArguments {
     /// Run this valkey-server or redis-server in virtual time instead of the model; a bare name is
-    /// looked up in PATH. NODE=PATH gives one node, sentinel/N or all Sentinels another binary
+    /// looked up in PATH. NODE=PATH gives one node, sentinel/N or all Sentinels another binary.
+    /// Repeat it for a scenario whose restarts name versions
     #[arg(
         long = "server",
         value_name = "[NODE=]PATH",
@@ -47,6 +48,8 @@ pub struct ServerArguments {
     /// Probing a binary starts it, so that happens once.
     #[arg(skip)]
     probed: Arc<OnceLock<Vec<&'static Behaviour>>>,
+    #[arg(skip)]
+    probed_together: Arc<OnceLock<Vec<&'static Behaviour>>>,
     /// The instant of `--stop-at`, for the commands that have it.
     #[arg(skip)]
     pub stop_at: Option<Duration>,
@@ -81,7 +84,24 @@ impl ServerArguments {
     /// # Errors
     /// If a program cannot be hosted, or there are only overrides.
     pub fn each(&self) -> Result<Vec<&'static Behaviour>, Failure> {
-        if let Some(probed) = self.probed.get() {
+        self.probe(1, &self.probed)
+    }
+
+    /// Returns one behaviour with every `--server PATH`, among which a scenario's versions choose.
+    ///
+    /// # Errors
+    /// As [`each`](Self::each).
+    pub fn together(&self) -> Result<Option<&'static Behaviour>, Failure> {
+        Ok(self.probe(usize::MAX, &self.probed_together)?.pop())
+    }
+
+    /// Returns one behaviour for each `group` of plain paths.
+    fn probe(
+        &self,
+        group: usize,
+        cache: &OnceLock<Vec<&'static Behaviour>>,
+    ) -> Result<Vec<&'static Behaviour>, Failure> {
+        if let Some(probed) = cache.get() {
             return Ok(probed.clone());
         }
         let overrides: Vec<(String, PathBuf)> =
@@ -100,14 +120,18 @@ impl ServerArguments {
             interrupts::install_handler()?;
         }
         let mut behaviours = Vec::new();
-        for (number, default) in (1..).zip(&defaults) {
-            let mut selection = ServerBinarySelection::new(default);
+        for (number, programs) in (1..).zip(defaults.chunks(group)) {
+            let mut selection = ServerBinarySelection::new(programs[0]);
+            selection.alternatives = programs[1..].iter().map(PathBuf::from).collect();
             selection.overrides.clone_from(&overrides);
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
-            selection.logs = self.logs.as_ref().map(|logs| match defaults.len() {
-                1 => logs.clone(),
-                _ => logs.join(format!("server-{number}")),
-            });
+            selection.logs = self
+                .logs
+                .as_ref()
+                .map(|logs| match defaults.len().div_ceil(group) {
+                    1 => logs.clone(),
+                    _ => logs.join(format!("server-{number}")),
+                });
             selection.breakpoint = (self.stop_at).map(|at| {
                 DebuggerBreakpoint::new(Time::ZERO + at, move |servers| {
                     wait_for_debugger(at, servers)
@@ -120,7 +144,7 @@ impl ServerArguments {
             );
         }
         self.warn_of_other_builds(&behaviours);
-        Ok(self.probed.get_or_init(|| behaviours).clone())
+        Ok(cache.get_or_init(|| behaviours).clone())
     }
 
     fn warn_of_other_builds(&self, behaviours: &[&Behaviour]) {
@@ -149,13 +173,14 @@ impl ServerArguments {
         match self.each()?[..] {
             [] => Ok(None),
             [only] => Ok(Some(only)),
-            _ => Err(Failure::usage(
-                "--server PATH is given more than once: `rebound compare` runs several builds, and \
-                 --server NODE=PATH mixes them in one run",
-            )),
+            _ => Err(Failure::usage(SEVERAL_SERVERS)),
         }
     }
 }
+
+/// The error for several plain `--server` paths where one is expected.
+pub(super) const SEVERAL_SERVERS: &str = "--server PATH is given more than once: `rebound compare` runs several builds, \
+     --server NODE=PATH mixes them in one run, and restarts that name a \"behaviour\" switch between them";
 
 /// The servers of a run: a modelled version, or real binaries.
 #[derive(Args, Clone)]
@@ -182,7 +207,7 @@ impl TargetArguments {
     pub fn find(&self) -> Result<Option<&'static Behaviour>, Failure> {
         match &self.behaviour {
             Some(name) => behaviour_named(name).map(Some),
-            None => self.servers.single(),
+            None => self.servers.together(),
         }
     }
 

@@ -84,6 +84,25 @@ impl UntimedScenario {
         if !plan.names.is_empty() {
             return whole("entries in \"names\"");
         }
+        if (plan.timeline.iter()).any(|item| matches!(item.occasion, StepTiming::Then(_))) {
+            return Err(format!(
+                "{} has steps with \"then\": explore supports only \"at\" and \"when\"",
+                plan.name
+            ));
+        }
+        let is_orchestrated = |it: &TimelineAction| {
+            matches!(
+                it,
+                TimelineAction::Terminate(..) | TimelineAction::RestartWith(..)
+            )
+        };
+        if plan.actions().any(is_orchestrated) {
+            return Err(format!(
+                "{} has \"terminate\", or a restart with a version or an address: explore supports \
+                 only SHUTDOWN, crashes and plain restarts",
+                plan.name
+            ));
+        }
         let clients = clients(plan, behaviour, bounds);
         if let Some(why) = check_size(plan, &clients, bounds) {
             return Err(format!("{}: {why}", plan.name));
@@ -172,6 +191,9 @@ fn scripted_steps(action: &TimelineAction) -> Option<Vec<ScriptedStep>> {
         ]),
         TimelineAction::Restart(node) => Some(vec![ScriptedStep::Restart(*node)]),
         TimelineAction::Point(..)
+        | TimelineAction::RestartWith(..)
+        | TimelineAction::Terminate(..)
+        | TimelineAction::Wait
         | TimelineAction::JumpClock(..)
         | TimelineAction::Send(..)
         | TimelineAction::Sentinel(..)

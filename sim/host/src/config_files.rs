@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::request::cluster_id;
-use rebound_sim::scenario::{ClusterPlan, MONITORED, Plan, SentinelPlan};
+use rebound_sim::scenario::{ClusterPlan, Plan, SentinelPlan};
 use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{Config, NodeId, Parameter};
 
@@ -103,7 +103,7 @@ pub fn sentinel_id(sentinel: SentinelId) -> String {
 ///
 /// `password` is already quoted, and `address` returns a process's `ip port`.
 pub fn monitor_settings(
-    sentinels: &SentinelPlan,
+    (sentinels, service): (&SentinelPlan, &str),
     me: SentinelId,
     replicas: impl Iterator<Item = NodeId>,
     password: Option<String>,
@@ -111,9 +111,8 @@ pub fn monitor_settings(
 ) -> Vec<String> {
     let config = &sentinels.config;
     let mut lines = Vec::new();
-    let mut set = |name: &str, value: &dyn Display| {
-        lines.push(format!("sentinel {name} {MONITORED} {value}"))
-    };
+    let mut set =
+        |name: &str, value: &dyn Display| lines.push(format!("sentinel {name} {service} {value}"));
     let primary = address(InstanceId::Node(sentinels.primary));
     set("monitor", &format!("{primary} {}", config.quorum));
     set("down-after-milliseconds", &millis(config.down_after));

@@ -14,6 +14,9 @@ use rebound_engine::Time;
 pub struct ServerBinarySelection {
     /// The program of every node and Sentinel without an override.
     pub default: PathBuf,
+    /// Further programs for a scenario whose restarts name versions. If there are any, each process
+    /// without an override runs the one of these and `default` that is nearest to its version.
+    pub alternatives: Vec<PathBuf>,
     /// Other programs, each for a node's name, for `sentinel`, or for one such as `sentinel/0`.
     pub overrides: Vec<(String, PathBuf)>,
     /// The directory that receives each run's logs, in `SCENARIO-seed-N/NODE.log`.
@@ -29,6 +32,7 @@ impl ServerBinarySelection {
     pub fn new(default: impl Into<PathBuf>) -> ServerBinarySelection {
         ServerBinarySelection {
             default: default.into(),
+            alternatives: Vec::new(),
             overrides: Vec::new(),
             logs: None,
             breakpoint: None,

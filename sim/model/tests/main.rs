@@ -5,6 +5,7 @@ mod defects;
 mod determinism;
 mod growth;
 mod healthy;
+mod orchestration;
 mod phases;
 mod scenarios;
 mod sentinels;

@@ -58,6 +58,7 @@ impl<M: Copy> Network<M> {
             latencies: [syn.latency, answer.latency],
             wait: HandshakeWait::Arrival,
             armed: false,
+            is_refused: false,
         };
         if retransmission.is_none() {
             self.await_syn(sched, index, HandshakeWait::Nothing);
@@ -68,6 +69,21 @@ impl<M: Copy> Network<M> {
             sched.schedule(arrives_at, NetEvent::SynArrives(id).into());
         }
         id
+    }
+
+    /// Makes a new connection miss its host, which has left the address that was dialled. The SYN
+    /// is refused if `refuses` is `true`, and is otherwise never answered.
+    pub fn miss_host<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        conn: ConnId,
+        refuses: bool,
+    ) {
+        if refuses {
+            self.connections[conn.index as usize].handshake.is_refused = true;
+        } else {
+            self.await_syn(sched, conn.index, HandshakeWait::Nothing);
+        }
     }
 
     /// Attributes a new connection to `host`. It stays on the path of the host that opened it, just
@@ -126,8 +142,8 @@ impl<M: Copy> Network<M> {
         }
         let answered_at = sched.now() + handshake.latencies[Direction::Backward.index()];
         sched.schedule(answered_at, NetEvent::SynAnswered(conn).into());
-        let listening =
-            self.listening[connection.hosts[ConnectionSide::Acceptor.index()].0 as usize];
+        let listening = !handshake.is_refused
+            && self.listening[connection.hosts[ConnectionSide::Acceptor.index()].0 as usize];
         connection.phase = if listening {
             TcpState::Accepted
         } else {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::external_clients::{ExternalClient, RecordedClients};
-use rebound_sim::scenario::{Plan, StepTiming, no_such};
+use rebound_sim::scenario::{Plan, SentinelAction, StepTiming, TimelineAction, no_such};
+use rebound_sim::sentinel::SentinelCommand;
 use rebound_sim::valkey::{Addr, AddressBook, Behaviour, NodeId};
 
 /// The address on which all servers listen.
@@ -28,12 +29,16 @@ pub struct SessionConfig {
     pub(crate) unix_ms: i64,
 }
 
+fn removes_primary(action: &TimelineAction) -> bool {
+    matches!(action, TimelineAction::Sentinel(_, SentinelAction::Commands(commands)) if commands.contains(&SentinelCommand::Remove))
+}
+
 impl SessionConfig {
     /// Creates a configuration in which real clients replace the named client group, or the first
     /// one.
     ///
     /// # Errors
-    /// If there is no such group.
+    /// If there is no such group, or the scenario has a step that `serve` does not support.
     pub fn new(
         plan: Arc<Plan>,
         behaviour: &'static Behaviour,
@@ -45,6 +50,18 @@ impl SessionConfig {
             let place = groups.iter().position(|group| *group == name);
             place.ok_or_else(|| no_such("group", "groups", name, &groups))
         })?;
+        if plan.changes_addresses() {
+            return Err(format!(
+                "{} restarts a node at another address, and serve gives each node one port: remove \"address\"",
+                plan.name
+            ));
+        }
+        if plan.actions().any(removes_primary) {
+            return Err(format!(
+                "{} has SENTINEL REMOVE, which serve does not support",
+                plan.name
+            ));
+        }
         let listeners = plan.nodes.len() + plan.names.len() + plan.sentinels().count();
         Ok(SessionConfig {
             ports: (6379..).take(listeners).collect(),
@@ -72,7 +89,7 @@ impl SessionConfig {
             .iter()
             .filter_map(|item| match item.occasion {
                 StepTiming::At(at) => Some(at + item.after),
-                StepTiming::When { .. } => None,
+                StepTiming::When { .. } | StepTiming::Then(_) => None,
             });
         let possible = self.plan.faults.specs.iter().map(|fault| fault.between.0);
         let first = planned

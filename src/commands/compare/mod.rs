@@ -85,11 +85,15 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.table.check(out)?;
     let (seeds, part_of) = arguments.seeds.resolve()?;
     // Real servers follow the modelled versions that `--behaviours` names, if any.
-    let real = arguments
-        .servers
-        .each()?
-        .into_iter()
-        .map(|real| real.name.to_owned());
+    let upgrades = arguments.servers.is_given()
+        && (plans(&arguments.scenarios, &arguments.overrides, &[])?.iter())
+            .any(|plan| plan.changes_versions());
+    let real = if upgrades {
+        Vec::from_iter(arguments.servers.together()?)
+    } else {
+        arguments.servers.each()?
+    };
+    let real = real.into_iter().map(|real| real.name.to_owned());
     let names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
     let behaviours = behaviours(&names)?;
     let options = CompareOptions {
@@ -198,7 +202,7 @@ pub fn behaviours(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> 
 pub fn plans(
     scenarios: &[PathBuf],
     overrides: &OverrideArguments,
-    behaviours: &[&Behaviour],
+    behaviours: &[&'static Behaviour],
 ) -> Result<Vec<Arc<Plan>>, Failure> {
     let plans = scenarios.iter().map(|path| {
         let plan = load_plan(path, overrides)?;

@@ -7,7 +7,7 @@ use std::process::{Child, ExitStatus};
 
 use rebound_conform::live::trampoline;
 use rebound_serve::{ListenAddress, ServerAddresses};
-use rebound_sim::scenario::{MONITORED, Plan};
+use rebound_sim::scenario::Plan;
 
 use crate::exit::Failure;
 use crate::output::Output;
@@ -46,7 +46,7 @@ impl ChildProgram {
             .env("REBOUND_PORT", addresses.start.port().to_string())
             .env("REBOUND_NODES", join_addresses(&addresses.nodes))
             .env("REBOUND_SENTINELS", join_addresses(&addresses.sentinels))
-            .env("REBOUND_SERVICE", MONITORED)
+            .env("REBOUND_SERVICE", plan.sentinel_service())
             .env("REBOUND_SECONDS", format!("{:.3}", addresses.seconds))
             .envs(plan.password.iter().map(|it| ("REBOUND_PASSWORD", it)));
         if out.json_wanted() {

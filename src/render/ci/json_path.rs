@@ -3,6 +3,7 @@
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::scenario::{HostRole, PathFault, Plan, StepTiming, TimelineAction};
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{NodeId, ServerEvent};
 
@@ -12,7 +13,7 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
     let timeline = plan.timeline.iter().enumerate().map(|(place, item)| {
         let at = match item.occasion {
             StepTiming::At(at) => Some(at + item.after),
-            StepTiming::When { .. } => None,
+            StepTiming::When { .. } | StepTiming::Then(_) => None,
         };
         (format!("timeline[{place}]"), &item.action, at)
     });
@@ -69,7 +70,13 @@ fn fault(action: &TimelineAction) -> Option<(FaultKind, Option<NodeId>)> {
         TimelineAction::Crash(node, _) => Some((FaultKind::Crash, Some(node))),
         TimelineAction::HostDown(node, _) => Some((FaultKind::HostDown, Some(node))),
         TimelineAction::Restart(node) => Some((FaultKind::Restart, Some(node))),
+        TimelineAction::RestartWith(InstanceId::Node(node), _) => {
+            Some((FaultKind::Restart, Some(node)))
+        }
         TimelineAction::Operator(..)
+        | TimelineAction::RestartWith(..)
+        | TimelineAction::Terminate(..)
+        | TimelineAction::Wait
         | TimelineAction::Point(..)
         | TimelineAction::Sentinel(..)
         | TimelineAction::Send(..)

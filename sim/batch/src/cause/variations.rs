@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use rebound_engine::{RecordedChoice, ReplayFallback, Schedule, Time};
 use rebound_sim::results::{FindingSignature, RunReport};
+use rebound_sim::scenario::{StepTiming, TimelineAction};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
@@ -64,7 +65,13 @@ impl VariationRunner<'_> {
             },
             RunVariation::WithoutStep(step) => {
                 let mut plan = (*self.case.plan).clone();
-                plan.timeline.remove(*step);
+                let next = plan.timeline.get(step + 1).map(|next| next.occasion);
+                if let Some(StepTiming::Then(_)) = next {
+                    // The next step keeps its place in the sequence.
+                    plan.timeline[*step].action = TimelineAction::Wait;
+                } else {
+                    plan.timeline.remove(*step);
+                }
                 let mut other = ScenarioRunner::new(Arc::new(plan), self.case.behaviour);
                 match &self.given {
                     None => other.run(self.case.seed, &mut NoTrace),

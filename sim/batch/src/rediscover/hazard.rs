@@ -65,7 +65,11 @@ fn action_kinds(action: &TimelineAction) -> Vec<&'static str> {
         }
         TimelineAction::JumpClock(..) => "a clock jump",
         TimelineAction::Send(..) => "a raw command",
-        TimelineAction::Point(..) | TimelineAction::Restart(_) => return Vec::new(),
+        TimelineAction::Terminate(..) => "terminate",
+        TimelineAction::Point(..)
+        | TimelineAction::Restart(_)
+        | TimelineAction::RestartWith(..)
+        | TimelineAction::Wait => return Vec::new(),
         TimelineAction::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
         TimelineAction::Sentinel(..) => "a fault of a Sentinel",
         TimelineAction::Paths(_, PathFault::Cut(_), _) => "cut",

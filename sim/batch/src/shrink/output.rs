@@ -89,14 +89,21 @@ pub(crate) fn describe_step(item: &Value) -> String {
             });
             format!("when {node} {}", rest.collect::<Vec<_>>().join(" and "))
         }
+        (None, None) if item["then"] == true => "once the previous step has run".to_owned(),
         (None, None) => "at the start".to_owned(),
     };
     let after = item.get("after").map_or(String::new(), |after| {
         format!(" and {} passed", text(after))
     });
+    let wait = item
+        .get("wait_for")
+        .map_or(String::new(), |wait| match wait.get("node") {
+            Some(node) => format!(" and {} is {}", text(node), text(&wait["is"])),
+            None => " and the cluster is healthy".to_owned(),
+        });
     let action = item["do"].as_object().and_then(|all| all.iter().next());
     let Some((kind, fields)) = action else {
-        return when;
+        return format!("{when}{after}{wait}, the sequence continues");
     };
     let field = |name: &str| fields.get(name).map(text);
     let what = match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
@@ -105,6 +112,7 @@ pub(crate) fn describe_step(item: &Value) -> String {
             let node = field("node").unwrap_or_default();
             format!("the operator runs {} on {node}", commands.join(", "))
         }
+        ("terminate", _) => format!("{} receives SIGTERM", field("node").unwrap_or_default()),
         (kind, _) => {
             let subject = match (field("from"), field("to")) {
                 (Some(from), Some(to)) => format!("connections from {from} to {to} have"),
@@ -114,10 +122,15 @@ pub(crate) fn describe_step(item: &Value) -> String {
             let again = field("restart_after").map_or(String::new(), |after| {
                 format!(", and is back after {after}")
             });
-            format!("{subject} a {}{lasts}{again}", kind.replace('_', " "))
+            let version = field("behaviour").map_or(String::new(), |it| format!(" as {it}"));
+            let address = field("address").map_or(String::new(), |it| format!(" at {it}"));
+            format!(
+                "{subject} a {}{version}{address}{lasts}{again}",
+                kind.replace('_', " ")
+            )
         }
     };
-    format!("{when}{after}, {what}")
+    format!("{when}{after}{wait}, {what}")
 }
 
 /// Formats a scenario with one line per field, and per element of a list of objects.

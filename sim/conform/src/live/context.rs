@@ -269,7 +269,7 @@ impl LiveRunState {
         self.began.set(Some(Instant::now()));
         let items = self.plan.timeline.iter().enumerate();
         let waiting = items.filter_map(|(item, each)| match each.occasion {
-            StepTiming::At(_) => None,
+            StepTiming::At(_) | StepTiming::Then(_) => None,
             StepTiming::When {
                 trigger,
                 not_before,

@@ -79,6 +79,9 @@ fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
         | TimelineAction::Crash(_, None)
         | TimelineAction::JumpClock(..)
         | TimelineAction::Send(..)
+        | TimelineAction::RestartWith(..)
+        | TimelineAction::Terminate(..)
+        | TimelineAction::Wait
         | TimelineAction::Restart(_)) => other,
     }
 }

@@ -82,7 +82,13 @@ fn configuration(
     };
     let all = (0..nodes.len() as u16).map(NodeId);
     let replicas = all.filter(|node| *node != written.primary);
-    lines.extend(monitor_settings(written, id, replicas, None, at));
+    lines.extend(monitor_settings(
+        (written, MONITORED),
+        id,
+        replicas,
+        None,
+        at,
+    ));
     lines
 }
 

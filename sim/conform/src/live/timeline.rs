@@ -179,6 +179,9 @@ impl LiveTimeline {
             TimelineAction::Sentinel(which, ref action) => act_on_sentinel(self, which, action),
             TimelineAction::Operator(..)
             | TimelineAction::Point(..)
+            | TimelineAction::RestartWith(..)
+            | TimelineAction::Terminate(..)
+            | TimelineAction::Wait
             | TimelineAction::Slow(..)
             | TimelineAction::HostDown(..)
             | TimelineAction::Send(..)
@@ -381,6 +384,9 @@ async fn command_sentinel(context: &LiveRunState, id: SentinelId, commands: &[Se
                 format!("SENTINEL FAILOVER {MONITORED} COORDINATED")
             }
             SentinelCommand::Reset => "SENTINEL RESET *".to_owned(),
+            SentinelCommand::Monitor(..) | SentinelCommand::Remove | SentinelCommand::Set(_) => {
+                unreachable!("`live_obstacles` refuses these commands")
+            }
         };
         let node = sentinel_name(id);
         let asked = RecordedEvent::Tx {

@@ -73,6 +73,7 @@ pub(crate) fn postpone(plan: &Plan, by: Duration) -> Plan {
     }
     for item in &mut later.timeline {
         match &mut item.occasion {
+            StepTiming::Then(_) => {}
             StepTiming::At(time)
             | StepTiming::When {
                 not_before: time, ..
@@ -200,7 +201,7 @@ pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
                 item.after += below(STEP_JITTER);
             }
             // The proxy holds the message until the step is done.
-            StepTiming::When { .. } => {}
+            StepTiming::When { .. } | StepTiming::Then(_) => {}
         }
     }
     for item in &mut other.timeline {
@@ -280,7 +281,7 @@ mod tests {
             let (plan, idle) = with_jitter(&plan, seed);
             let times = plan.timeline.iter().map(|item| match item.occasion {
                 StepTiming::At(time) => Time(time.0 - idle.0),
-                StepTiming::When { .. } => panic!("it has a time"),
+                StepTiming::When { .. } | StepTiming::Then(_) => panic!("it has a time"),
             });
             times.collect::<Vec<Time>>()
         };

@@ -119,6 +119,9 @@ fn without_save_points_a_shutdown_saves_nothing() {
         nosave: false,
         now: true,
         failover: false,
+        save: false,
+        force: false,
+        safe: false,
     };
     harness.ask(admin, Command::Shutdown(how));
     harness.kill(A);

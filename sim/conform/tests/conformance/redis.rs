@@ -167,6 +167,9 @@ fn a_shutdown_waits_for_nobody() {
             nosave: false,
             now,
             failover: false,
+            save: false,
+            force: false,
+            safe: false,
         })
     };
     let mut harness = Harness::new("6.2", 2);

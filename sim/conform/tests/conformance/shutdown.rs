@@ -14,6 +14,9 @@ const fn told(nosave: bool, failover: bool) -> Command {
         nosave,
         now: false,
         failover,
+        save: false,
+        force: false,
+        safe: false,
     })
 }
 

@@ -63,7 +63,7 @@ impl FaultInjector {
         }
         let steps = plan.timeline.iter().filter_map(|item| match item.occasion {
             StepTiming::At(at) => Some((at + item.after).nanos()),
-            StepTiming::When { .. } => None,
+            StepTiming::When { .. } | StepTiming::Then(_) => None,
         });
         let mut swarm = FaultInjector {
             plan: Arc::clone(plan),

@@ -101,6 +101,7 @@ impl InjectionStart {
             _ => draw.between(0, millis),
         } * MILLISECOND;
         match scene.occasion {
+            StepTiming::Then(_) => unreachable!("a scene starts at a time or at a trigger"),
             StepTiming::At(at) => InjectionStart::at(at.nanos() + after),
             StepTiming::When {
                 trigger,

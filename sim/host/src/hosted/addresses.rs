@@ -12,7 +12,7 @@ use rebound_sim::valkey::{Addr, AddressBook, NodeId};
 /// The distance from a node's port to its cluster bus port (`CLUSTER_PORT_INCR`).
 const BUS_OFFSET: u16 = 10_000;
 
-fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
+pub(super) fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
     let addr = match ip.octets() {
         [192, 0, 2, low @ 1..=255] => Addr(u16::from(low) - 1),
         [198, 18, high, low] => Addr(u16::from_be_bytes([high, low])),

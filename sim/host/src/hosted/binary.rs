@@ -10,6 +10,7 @@ use std::time::SystemTime;
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_sim::real::{RealServerProcesses, ServerBuild, ServerError, ServerLauncher};
 use rebound_sim::scenario::{Plan, shell_word, truncate};
+use rebound_sim::sentinel::InstanceId;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::deployment::RealServerDeployment;
@@ -91,6 +92,30 @@ fn parse_version(line: &str) -> Option<(&'static str, &str)> {
     let plain = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
     (version.starts_with(char::is_numeric) && version.chars().all(plain))
         .then_some((product, version))
+}
+
+/// Returns how far a build is from a version such as `8.1` or `redis-7.4`. After 7.2, where Valkey
+/// and Redis part, the product counts first. A version without a patch number matches any.
+fn version_distance(version: &str, build: &ServerBuild) -> (bool, u64) {
+    let numbers = |text: &str| -> Vec<u64> {
+        let parts = text.split(['.', '-', '+']).take(3);
+        parts
+            .map_while(|part| part.parse::<u16>().ok().map(u64::from))
+            .collect()
+    };
+    let (product, wanted) = match version.strip_prefix("redis-") {
+        Some(rest) => ("redis", numbers(rest)),
+        None => ("valkey", numbers(version)),
+    };
+    let rank = |numbers: &[u64]| -> u64 {
+        let weighted = numbers.iter().zip([1_000_000, 1_000, 1]).take(wanted.len());
+        weighted.map(|(number, weight)| number * weight).sum()
+    };
+    let is_common = rank(&wanted) < 7_003_000;
+    (
+        !is_common && product != build.product,
+        rank(&wanted).abs_diff(rank(&numbers(&build.version))),
+    )
 }
 
 fn not_a_server(output: &str) -> String {
@@ -198,6 +223,7 @@ impl VerifiedServerBinary {
 #[derive(Clone, Debug)]
 pub(crate) struct ProbedBinaries {
     pub(super) default: Arc<VerifiedServerBinary>,
+    alternatives: Vec<Arc<VerifiedServerBinary>>,
     pub(super) overrides: Vec<(String, Arc<VerifiedServerBinary>)>,
     pub(super) logs: Option<PathBuf>,
     breakpoint: Arc<Mutex<Option<DebuggerBreakpoint>>>,
@@ -216,7 +242,11 @@ impl ProbedBinaries {
         let overrides = (selection.overrides.into_iter())
             .map(|(name, program)| Ok((name, Arc::new(VerifiedServerBinary::probe(&program)?))))
             .collect::<Result<_, ServerError>>()?;
+        let alternatives = (selection.alternatives.iter())
+            .map(|program| VerifiedServerBinary::probe(program).map(Arc::new))
+            .collect::<Result<_, ServerError>>()?;
         Ok(ProbedBinaries {
+            alternatives,
             default,
             overrides,
             logs: selection.logs,
@@ -224,11 +254,31 @@ impl ProbedBinaries {
         })
     }
 
-    /// Returns the binary for the node or Sentinel called `name`.
-    pub(super) fn for_process(&self, name: &str) -> Arc<VerifiedServerBinary> {
+    /// Returns the binary that is nearest to a version, or `None` if there is no choice.
+    pub(super) fn nearest(&self, version: &str) -> Option<&Arc<VerifiedServerBinary>> {
+        let all = [&self.default].into_iter().chain(&self.alternatives);
+        let nearest = all.min_by_key(|binary| version_distance(version, &binary.build));
+        nearest.filter(|_| !self.alternatives.is_empty())
+    }
+
+    /// Returns the binary on which a node or Sentinel starts.
+    pub(super) fn for_process(
+        &self,
+        plan: &Plan,
+        process: InstanceId,
+    ) -> Arc<VerifiedServerBinary> {
+        let name = &plan.names().party(process);
+        let own = match process {
+            InstanceId::Node(node) => &plan.written["nodes"][usize::from(node.0)]["behaviour"],
+            InstanceId::Sentinel(_) => &plan.written["sentinel"]["version"],
+        };
+        let version = own.as_str().or(plan.written["behaviour"].as_str());
+        let default = self
+            .nearest(version.unwrap_or(plan.behaviour.name))
+            .unwrap_or(&self.default);
         let named = |name: &str| self.overrides.iter().rev().find(|(other, _)| other == name);
         let found = named(name).or_else(|| named(name.split_once('/')?.0));
-        Arc::clone(found.map_or(&self.default, |(_, binary)| binary))
+        Arc::clone(found.map_or(default, |(_, binary)| binary))
     }
 
     /// Returns the breakpoint, unless an earlier run has taken it.
@@ -249,6 +299,7 @@ impl rebound_sim::valkey::Binaries for ProbedBinaries {
         });
         [self.default.build.clone()]
             .into_iter()
+            .chain(self.alternatives.iter().map(|binary| binary.build.clone()))
             .chain(overrides)
             .collect()
     }
@@ -274,7 +325,9 @@ impl rebound_sim::valkey::Binaries for ProbedBinaries {
         let hashes: Vec<&str> = builds.iter().map(ServerBuild::short_hash).collect();
         format!(
             "{}{}--build {}",
-            option("", &self.default),
+            ([&self.default].into_iter().chain(&self.alternatives))
+                .map(|binary| option("", binary))
+                .collect::<String>(),
             overrides.collect::<String>(),
             hashes.join(",")
         )
@@ -294,6 +347,28 @@ impl ServerLauncher for ProbedBinaries {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_nearest_build_is_of_the_same_product_and_then_of_the_nearest_number() {
+        let builds = [
+            ("redis", "7.0.15"),
+            ("redis", "8.2.1"),
+            ("valkey", "8.0.1"),
+            ("valkey", "9.1.0"),
+        ];
+        let nearest = |version| {
+            let distance = |(product, number): &(&str, &str)| {
+                let mut build = ServerBuild::default();
+                (build.product, build.version) = ((*product).to_owned(), (*number).to_owned());
+                version_distance(version, &build)
+            };
+            builds.into_iter().min_by_key(distance).unwrap().1
+        };
+        assert_eq!(
+            ["7.2.7", "8.1.3", "redis-8.0", "9.0"].map(nearest),
+            ["7.0.15", "8.0.1", "8.2.1", "9.1.0"]
+        );
+    }
 
     #[test]
     fn version_lines_of_both_products_are_recognized() {

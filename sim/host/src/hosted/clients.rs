@@ -142,6 +142,8 @@ fn words(
         words.push(value(write));
     } else if let Command::Publish(_) = command {
         words[2] = message.0.to_string();
+    } else if command == Command::Sentinel(rebound_sim::sentinel::SentinelQuery::PrimaryAddress) {
+        plan.sentinel_service().clone_into(&mut words[2]);
     }
     let has_value = matches!(
         command,

@@ -166,7 +166,13 @@ fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<
     let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
     let password = has_password.then(|| quoted(password(plan)));
     let mut lines = vec![format!("sentinel myid {}", sentinel_id(id))];
-    lines.extend(monitor_settings(sentinels, id, replicas, password, at));
+    lines.extend(monitor_settings(
+        (sentinels, plan.sentinel_service()),
+        id,
+        replicas,
+        password,
+        at,
+    ));
     lines
 }
 

@@ -10,10 +10,11 @@ use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{
     Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError, SocketId,
+    simulated_ip,
 };
 use rebound_sim::scenario::request::request;
-use rebound_sim::scenario::{MONITORED, Plan, no_such};
-use rebound_sim::sentinel::{FailoverMode, InstanceId, SentinelCommand};
+use rebound_sim::scenario::{Plan, no_such};
+use rebound_sim::sentinel::{InstanceId, SentinelCommand};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, LinkState, Message};
 use rustix::io::Errno;
@@ -81,7 +82,7 @@ impl RealServerDeployment {
             .map(|(node, _)| InstanceId::Node(node));
         let parties = nodes.chain(plan.sentinels().map(InstanceId::Sentinel));
         let servers = parties.enumerate().map(|(index, party)| {
-            let binary = binaries.for_process(&plan.names().party(party));
+            let binary = binaries.for_process(plan, party);
             HostedServer::new(plan, index, party, binary, chooser)
         });
         RealServerDeployment {
@@ -204,6 +205,43 @@ impl RealServerDeployment {
                 .operator
                 .send(words, OperatorCommand::new(words, origin));
             process.operator.flush(&mut process.machine.files);
+        }
+    }
+
+    fn operate_sentinel(&mut self, index: usize, command: SentinelCommand) {
+        let plan = Arc::clone(&self.plan);
+        let service = plan.sentinel_service();
+        let mut commands = vec![command.words(service, |addr| addresses::endpoint(&plan, addr))];
+        // The new entry lacks the password that Rebound had configured for the old one.
+        if matches!(command, SentinelCommand::Monitor(..))
+            && plan.nodes.iter().any(|node| node.config.requirepass)
+        {
+            let words = [
+                "SENTINEL",
+                "SET",
+                service,
+                "auth-pass",
+                config::password(&plan),
+            ];
+            commands.push(words.map(str::to_owned).to_vec());
+        }
+        for words in commands {
+            self.operate(
+                index,
+                &words,
+                CommandOrigin::Modelled(CommandKind::Sentinel),
+            );
+        }
+    }
+
+    /// Selects the binary for the version of the entry `restart` of [`Plan::restart_changes`].
+    fn change_version(&mut self, index: usize, restart: usize, context: &mut Context<'_>) {
+        let changes = self.plan.restart_changes().nth(restart);
+        let version = changes.and_then(|(_, changes)| changes.version.as_ref());
+        if let Some(binary) = version.and_then(|version| self.binaries.nearest(&version.name)) {
+            let text = format!("(the next process runs {})", binary.build.label());
+            context.effects.push(Effect::Log { text, hashed: true });
+            self.servers[index].binary = Arc::clone(binary);
         }
     }
 
@@ -368,18 +406,14 @@ impl RealServerProcesses for RealServerDeployment {
                     .words(|node| self.servers[usize::from(node.0)].address.ip().to_string());
                 self.operate(index, &words, CommandOrigin::Raw(command));
             }
-            Input::SentinelCommand(command) => {
-                let words: &[&str] = match command {
-                    SentinelCommand::Failover(FailoverMode::Classic) => {
-                        &["SENTINEL", "FAILOVER", MONITORED]
-                    }
-                    SentinelCommand::Failover(FailoverMode::Coordinated) => {
-                        &["SENTINEL", "FAILOVER", MONITORED, "COORDINATED"]
-                    }
-                    SentinelCommand::Reset => &["SENTINEL", "RESET", MONITORED],
-                };
-                self.operate(index, words, CommandOrigin::Modelled(CommandKind::Sentinel));
+            Input::SentinelCommand(command) => self.operate_sentinel(index, command),
+            Input::Terminate => (self.servers[index].process.iter_mut())
+                .for_each(|process| process.machine.terminate()),
+            Input::Move(address) => {
+                self.servers[index].address.set_ip(simulated_ip(address));
+                self.servers[index].has_moved = true;
             }
+            Input::ChangeVersion(restart) => self.change_version(index, restart, context),
             Input::Connected(socket) => {
                 let socket = FileId(socket.0);
                 self.with_files(socket, |files| files.connected(socket));
@@ -422,7 +456,10 @@ impl RealServerProcesses for RealServerDeployment {
     fn accept(&mut self, host: HostId, peer: HostId, cookie: u32) -> Option<SocketId> {
         let index = self.index(addresses::process_at(&self.plan, host)?);
         let (_, port) = self.hosts(index).find(|(own, _)| *own == host)?;
-        let from = addresses::of_host(&self.plan, peer);
+        let from = match addresses::process_at(&self.plan, peer) {
+            Some(process) => *self.servers[self.index(process)].address.ip(),
+            None => addresses::of_host(&self.plan, peer),
+        };
         let open = |deployment: &mut RealServerDeployment| {
             deployment.servers[index]
                 .process

@@ -129,9 +129,17 @@ impl RealServerDeployment {
         effects: &mut Vec<Effect>,
     ) {
         let party = self.servers[owner(socket)].party;
-        let Some((to, on_bus)) = addresses::destination(&self.plan, to) else {
+        let ip = *to.ip();
+        let Some((mut to, on_bus)) = addresses::destination(&self.plan, to) else {
             return self.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
         };
+        if let ConnectDestination::Host(host) = to
+            && let Some(node) = self.plan.node_at(host)
+            && *self.servers[usize::from(node.0)].address.ip() != ip
+            && let Some(address) = addresses::addr_of(&self.plan, ip)
+        {
+            to = ConnectDestination::Vacated(host, address);
+        }
         let from = match party {
             InstanceId::Node(node) if on_bus => self.plan.bus_host(node),
             InstanceId::Node(_) | InstanceId::Sentinel(_) => self.plan.names().party_host(party),

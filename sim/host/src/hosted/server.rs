@@ -83,6 +83,10 @@ pub(super) struct HostedServer {
     pub(super) name: String,
     pub(super) address: SocketAddrV4,
     pub(super) binary: Arc<VerifiedServerBinary>,
+    /// `address` and `binary` at the start of a run.
+    initial: (SocketAddrV4, Arc<VerifiedServerBinary>),
+    /// True if a restart has set the address, which then overrides the configuration file.
+    pub(super) has_moved: bool,
     /// The scenario's configuration of a node; the defaults for a Sentinel.
     pub(super) config: Config,
     pub(super) streams: ServerRandomStreams,
@@ -118,6 +122,8 @@ impl HostedServer {
             party,
             name,
             address: addresses::of_process(plan, party),
+            initial: (addresses::of_process(plan, party), Arc::clone(&binary)),
+            has_moved: false,
             binary,
             config: match party {
                 InstanceId::Node(node) => plan.nodes[usize::from(node.0)].config.clone(),
@@ -138,6 +144,8 @@ impl HostedServer {
     pub(super) fn reset(&mut self) {
         self.process = None;
         self.log.clear();
+        (self.address, self.binary) = self.initial.clone();
+        self.has_moved = false;
         (self.clock_error, self.has_listened) = (0, false);
         (self.next_file, self.boots) = (self.first_file, 0);
     }
@@ -186,7 +194,13 @@ impl HostedServer {
         // The name keeps the servers' IDs distinct when a schedule leaves every draw at zero.
         let entropy = chooser.below(self.streams.boot, "entropy", 1 << 32);
         let seed = xxh3_64_with_seed(self.name.as_bytes(), entropy << 32 | u64::from(self.boots));
+        let ip = self.address.ip().to_string();
+        // As in a pod, `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
         let arguments: &[&str] = match self.party {
+            InstanceId::Node(_) if self.has_moved && plan.cluster.is_some() => {
+                &[CONFIG_FILE, "--bind", &ip, "--cluster-announce-ip", &ip]
+            }
+            InstanceId::Node(_) if self.has_moved => &[CONFIG_FILE, "--bind", &ip],
             InstanceId::Node(_) => &[CONFIG_FILE],
             InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
         };

@@ -534,9 +534,14 @@ impl RealServerDeployment {
                 let refusals = [
                     SentinelEvent::RefusedInProgress,
                     SentinelEvent::RefusedNoGoodReplica,
+                    SentinelEvent::RefusedDuplicate,
+                    SentinelEvent::RefusedNoSuchName,
                 ];
                 let same_code = |note: &SentinelEvent| {
-                    note.name()[1..].split(' ').next() == error.split(' ').next()
+                    note.name()[1..]
+                        .split(' ')
+                        .take(2)
+                        .eq(error.split(' ').take(2))
                 };
                 let (about, epoch) = (InstanceId::Sentinel(by), process.epoch);
                 (refusals.into_iter().find(same_code)).map(|what| Event::Sentinel {

@@ -98,6 +98,14 @@ impl EmulatedMachine {
         }
     }
 
+    /// Sends `SIGTERM` to the server, which handles it in its next turn.
+    pub(crate) fn terminate(&mut self) {
+        const SIGTERM: i32 = 15;
+        if let Some(server) = self.processes.get_mut(&self.server_pid) {
+            server.pending_signal = Some(SIGTERM);
+        }
+    }
+
     /// Runs one turn at `now`: each ready thread continues until it blocks, the main thread for one
     /// iteration of its event loop.
     pub(crate) fn run(&mut self, now: Time, delays: Delays<'_>) -> Result<(), KernelError> {

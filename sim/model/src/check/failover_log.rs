@@ -171,6 +171,7 @@ impl FailoverLog {
                             | SentinelEvent::Selected
                             | SentinelEvent::ConvertToReplica
                             | SentinelEvent::Reset
+                            | SentinelEvent::Removed
                     );
                 is_relevant.then_some((node, Kind::Sentinel(by, what)))
             }

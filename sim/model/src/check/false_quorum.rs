@@ -82,6 +82,7 @@ impl Check for FalseQuorum {
             (
                 SentinelEvent::SwitchPrimary
                 | SentinelEvent::Reset
+                | SentinelEvent::Removed
                 | SentinelEvent::Dies
                 | SentinelEvent::HostDown,
                 _,

@@ -37,6 +37,8 @@ pub(super) struct OrphanedReplica {
     links: Vec<Option<UpstreamLink>>,
     /// The time at which the last fault began or ended.
     last_fault: Time,
+    /// By node: the address to which it has last moved, and when.
+    moves: Vec<Option<(Addr, Time)>>,
 }
 
 impl Check for OrphanedReplica {
@@ -47,12 +49,16 @@ impl Check for OrphanedReplica {
             plan: Arc::clone(plan),
             links: vec![None; plan.nodes.len()],
             last_fault: Time::ZERO,
+            moves: vec![None; plan.nodes.len()],
         }
     }
 
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Fault { .. } = event {
             self.last_fault = now;
+        }
+        if let Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { to })) = *event {
+            self.moves[usize::from(node.0)] = Some((to, now));
         }
         if let Some((node, NodeAvailability::Gone)) = NodeAvailability::after(event) {
             self.links[usize::from(node.0)] = None;
@@ -113,7 +119,11 @@ impl OrphanedReplica {
         let names = self.plan.names();
         let (name, followed) = (names.node(replica), names.listener(link.primary));
         let upstream = self.plan.addresses.node(link.primary);
+        // A cluster replica follows a node, wherever it is. Any other follows an address.
+        let moved = upstream.and_then(|node| self.moves[usize::from(node.0)]);
+        let vacated = moved.filter(|(to, _)| *to != link.primary && self.plan.cluster.is_none());
         let dead_since = match upstream {
+            _ if vacated.is_some() => vacated.map(|(_, at)| at),
             Some(node) if state.primaries.of(node) == NodeAvailability::Gone => last_change(node),
             None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
@@ -123,8 +133,13 @@ impl OrphanedReplica {
             if end.since(since) <= allowed {
                 return None;
             }
+            let fate = if vacated.is_some() {
+                "at an address that it has left"
+            } else {
+                "which is not running"
+            };
             let why = format!(
-                "{name} still follows {followed}, which is not running. The primary was {} \
+                "{name} still follows {followed}, {fate}. The primary was {} \
                  from {since} to the end of the run.",
                 names.node(primary)
             );

@@ -179,6 +179,13 @@ pub enum Input {
     Closed(SocketId, CloseReason),
     /// The operator sends the command at this index of `RealServerPlan::commands`.
     RawCommand(u32),
+    /// The process receives `SIGTERM`.
+    Terminate,
+    /// The next process listens at this address.
+    Move(Addr),
+    /// The next process runs the binary that is nearest to the version at this index of
+    /// [`Plan::restart_changes`].
+    ChangeVersion(usize),
 }
 
 /// The target of a connection attempt.
@@ -189,6 +196,8 @@ pub enum ConnectDestination {
     Host(HostId),
     /// One of the scenario's `names`, which the world resolves.
     Name(Addr),
+    /// An address of the node at this host, at which the node does not listen at present.
+    Vacated(HostId, Addr),
 }
 
 /// Something that the world must do for a real process.

@@ -167,6 +167,7 @@ impl ActiveRun<'_> {
             return;
         };
         let conn = self.state.net.connect(sched, now, from, to, slot.0);
+        self.miss_if_vacated(conn, address, sched);
         let group = self.state.clients[id.0 as usize].group;
         if let Some(keepalive) = self.state.specs[group].policy.keepalive {
             let (side, options) = (ConnectionSide::Initiator, keepalive.options());

@@ -35,6 +35,10 @@ pub(super) enum ScheduledEvent {
     Boot(NodeId),
     /// The next turn of the real process at a host.
     RealWake(HostId),
+    /// The timeline step at this index checks the state that it waits for.
+    Probe(u16),
+    /// The grace period of the termination at this index ends.
+    GraceOver(u16),
 }
 
 /// An [`ScheduledEvent`] in two words.
@@ -66,6 +70,8 @@ enum EventTag {
     SentinelBoot,
     SentinelReady,
     RealWake,
+    Probe,
+    GraceOver,
 }
 
 impl From<NetEvent> for PackedEvent {
@@ -111,6 +117,8 @@ impl From<ScheduledEvent> for PackedEvent {
                 (EventTag::SentinelBoot, u64::from(sentinel.0))
             }
             ScheduledEvent::Timeline(item) => (EventTag::Timeline, u64::from(item)),
+            ScheduledEvent::Probe(item) => (EventTag::Probe, u64::from(item)),
+            ScheduledEvent::GraceOver(index) => (EventTag::GraceOver, u64::from(index)),
             ScheduledEvent::Fault(fault) => (EventTag::Fault, u64::from(fault)),
             ScheduledEvent::FaultOver(fault) => (EventTag::FaultOver, u64::from(fault)),
             ScheduledEvent::RealWake(host) => (EventTag::RealWake, u64::from(host.0)),
@@ -153,6 +161,8 @@ impl PackedEvent {
             EventTag::ClientWake => ScheduledEvent::ClientWake(ClientId(self.payload as u32)),
             EventTag::ClientStart => ScheduledEvent::ClientStart(ClientId(self.payload as u32)),
             EventTag::Timeline => ScheduledEvent::Timeline(small),
+            EventTag::Probe => ScheduledEvent::Probe(small),
+            EventTag::GraceOver => ScheduledEvent::GraceOver(small),
             EventTag::Fault => ScheduledEvent::Fault(small),
             EventTag::FaultOver => ScheduledEvent::FaultOver(small),
             EventTag::RealWake => ScheduledEvent::RealWake(HostId(self.payload as u32)),
@@ -187,6 +197,8 @@ mod tests {
             ScheduledEvent::ClientStart(ClientId(u32::MAX)),
             ScheduledEvent::Timeline(u16::MAX),
             ScheduledEvent::Fault(u16::MAX),
+            ScheduledEvent::Probe(u16::MAX),
+            ScheduledEvent::GraceOver(u16::MAX),
             ScheduledEvent::FaultOver(u16::MAX),
             ScheduledEvent::Boot(NodeId(u16::MAX)),
             ScheduledEvent::SentinelWake(SentinelId(u8::MAX), u16::MAX),

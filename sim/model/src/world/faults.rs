@@ -239,6 +239,11 @@ impl ActiveRun<'_> {
             TimelineAction::Send(process, ref commands) => {
                 self.send_raw(process, commands.clone(), sched)
             }
+            TimelineAction::RestartWith(process, ref changes) => {
+                self.restart_with(process, changes, sched)
+            }
+            TimelineAction::Terminate(process, grace) => self.terminate(process, grace, sched),
+            TimelineAction::Wait => {}
             TimelineAction::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
         }
     }
@@ -318,7 +323,7 @@ impl ActiveRun<'_> {
     }
 
     /// Kills a process. Its kernel survives and resets its connections.
-    fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
+    pub(super) fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
         for host in self.hosts_of(id) {
             self.state.net.listen(host, false);
             self.state.net.abort_all(sched, host, |_, _| {});
@@ -364,6 +369,7 @@ impl ActiveRun<'_> {
         }
         node.begun = Time::NEVER;
         node.role = None;
+        node.readiness.forget_process();
         node.stopped = 0;
         node.interrupted = false;
         node.slowed.clear();

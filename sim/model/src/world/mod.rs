@@ -13,6 +13,7 @@ mod event;
 mod external_clients;
 mod faults;
 mod inspection;
+mod lifecycle;
 mod memory;
 mod names;
 mod nodes;
@@ -22,6 +23,7 @@ mod real;
 mod recorder;
 mod runner;
 mod sentinel;
+mod sequence;
 mod setup;
 mod steps;
 mod timeline;
@@ -64,6 +66,14 @@ pub(crate) struct WorldState {
     /// The number of hosts that accept connections. Client hosts are numbered after them.
     servers: u32,
     nodes: Vec<NodeProcess>,
+    /// The plan's address book, with the moves of this run.
+    addresses: valkey::AddressBook,
+    /// The addresses that nodes have left, and that refuse connections.
+    refusing_addresses: Vec<valkey::Addr>,
+    /// The processes that have received `SIGTERM`, each with its generation.
+    terminated: Vec<(sentinel_model::InstanceId, u32)>,
+    /// The steps that wait for a state, each with the start of its wait.
+    probing: Vec<(u16, Time)>,
     /// The targets of the scenario's DNS names.
     names: Vec<names::DnsTargets>,
     /// Empty if the clients are external.
@@ -218,6 +228,8 @@ impl rebound_engine::World for ActiveRun<'_> {
             ScheduledEvent::Fault(fault) => self.begin_random_fault(fault, sched),
             ScheduledEvent::FaultOver(index) => self.end_fault(index, sched),
             ScheduledEvent::RealWake(host) => self.real_wake(host, sched),
+            ScheduledEvent::Probe(item) => self.probe(item, sched),
+            ScheduledEvent::GraceOver(index) => self.end_grace_period(index, sched),
             ScheduledEvent::Boot(node) => self.boot(node, true, sched),
         }
     }

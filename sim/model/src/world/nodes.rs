@@ -14,6 +14,7 @@ use super::bus::{BusLinks, NodeRandom};
 use super::external_clients::ExternalClientConnections;
 use super::memory::LARGE_TURN;
 use super::prefetch::EFFECTS_AHEAD;
+use super::sequence::NodeReadiness;
 use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
@@ -42,6 +43,7 @@ pub(super) struct NodeProcess {
     pub(super) begun: Time,
     /// The role that the process reported last.
     pub(super) role: Option<Role>,
+    pub(super) readiness: NodeReadiness,
     /// The number of faults that keep the process stopped (`SIGSTOP`).
     pub(super) stopped: u32,
     /// `true` if a signal has interrupted the event loop's sleep since the last turn.
@@ -141,6 +143,7 @@ impl NodeProcess {
             alive,
             begun,
             role,
+            readiness,
             stopped,
             interrupted,
             slowed,
@@ -164,6 +167,7 @@ impl NodeProcess {
         *alive = false;
         *begun = Time::NEVER;
         *role = None;
+        *readiness = NodeReadiness::new(root);
         *stopped = 0;
         *interrupted = false;
         slowed.clear();
@@ -329,7 +333,7 @@ impl ActiveRun<'_> {
             now,
             &mut node.config,
             node.behaviour,
-            &state.plan.addresses,
+            &state.addresses,
             &mut chance,
             &mut state.node_effects,
         );
@@ -546,6 +550,10 @@ impl ActiveRun<'_> {
         };
         let to = HostId(u32::from(target.0));
         let conn = self.state.net.connect(sched, at, from, to, link.0);
+        // Cluster nodes learn each other's addresses over the bus.
+        if self.state.plan.cluster.is_none() {
+            self.miss_if_vacated(conn, address, sched);
+        }
         self.node(id).links.push((link, conn));
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
@@ -594,6 +602,7 @@ impl ActiveRun<'_> {
         note: ServerEvent,
         sched: &mut Scheduler,
     ) {
+        self.node(node).readiness.observe(&note);
         if let ServerEvent::Failover { state, .. } = note {
             self.trigger(Trigger::FailoverState(node, state), sched);
         } else if let ServerEvent::Role { role, .. } = note

@@ -376,8 +376,14 @@ impl ActiveRun<'_> {
                 to,
                 nagle,
             } => {
+                let vacated = match to {
+                    ConnectDestination::Vacated(_, address) => Some(address),
+                    ConnectDestination::Host(_) | ConnectDestination::Name(_) => None,
+                };
                 let to = match to {
-                    ConnectDestination::Host(host) => Some(host),
+                    ConnectDestination::Host(host) | ConnectDestination::Vacated(host, _) => {
+                        Some(host)
+                    }
                     ConnectDestination::Name(name) => self.resolve_host(name),
                 };
                 let Some(to) = to else {
@@ -385,6 +391,9 @@ impl ActiveRun<'_> {
                     return self.queue_input(process, refused, sched);
                 };
                 let conn = self.state.net.connect(sched, at, from, to, socket.0);
+                if let Some(address) = vacated {
+                    self.miss_if_vacated(conn, address, sched);
+                }
                 if nagle {
                     self.state.net.clear_nodelay(conn);
                 }

@@ -320,6 +320,9 @@ impl ScenarioRunner {
         state.recorder.checks.end(&ending);
         let untriggered = state.waiting.iter().map(|step| usize::from(step.item));
         state.recorder.steps.end(untriggered);
+        for (step, since) in &state.probing {
+            (state.recorder.steps).give_up(usize::from(*step), *since, self.sched.now());
+        }
         if let Some(budget) = &budget {
             let why = format!("The run was stopped: {budget}.");
             let found = RawFinding::of_nodes(Cause::Stopped, self.sched.now(), why);

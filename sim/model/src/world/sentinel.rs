@@ -14,11 +14,11 @@ use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, Sentine
 use rebound_server::sentinel::{
     ConnSlot, Context, Effect, IncomingConnSlot, Input, InstanceId, Note, Sentinel, SentinelId,
 };
-use rebound_server::valkey::{Behaviour, Message, Remedy, Reply, Request};
+use rebound_server::valkey::{AddressBook, Behaviour, Message, Remedy, Reply, Request};
 
 /// A simulated Sentinel, with the state of its process and its connections.
 pub(super) struct SimulatedSentinel {
-    sentinel: Sentinel,
+    pub(super) sentinel: Sentinel,
     /// The outgoing connections, indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
     /// The accepted connections, indexed by [`IncomingConnSlot`].
@@ -94,6 +94,16 @@ impl SimulatedSentinel {
     /// Returns whether a fault holds the process stopped.
     pub(super) fn is_stopped(&self) -> bool {
         self.stopped > 0
+    }
+
+    /// Returns the generation of the running process, if there is one.
+    pub(super) fn generation(&self) -> Option<u32> {
+        self.alive.then_some(self.process.into())
+    }
+
+    /// Returns whether a process can be started.
+    pub(super) fn can_start(&self) -> bool {
+        !self.alive && self.down == 0
     }
 
     fn forget_process(&mut self) {
@@ -263,6 +273,7 @@ impl ActiveRun<'_> {
                 Effect::Write(_) => {}
                 Effect::Note { what, about, epoch } => {
                     let by = id;
+                    let about = self.process_behind(about);
                     let event = TraceEvent::Sentinel {
                         by,
                         what,
@@ -296,8 +307,13 @@ impl ActiveRun<'_> {
     fn sentinel_dials(&mut self, id: SentinelId, slot: ConnSlot, at: Time, sched: &mut Scheduler) {
         let plan = &self.state.plan;
         let from = plan.sentinel_host(id);
-        let to = plan.names().party_host(slot.instance());
+        let to = plan
+            .names()
+            .party_host(self.process_behind(slot.instance()));
         let conn = self.state.net.connect(sched, at, from, to, slot.0);
+        if let InstanceId::Node(node) = slot.instance() {
+            self.miss_if_vacated(conn, AddressBook::of(node), sched);
+        }
         set_slot(&mut self.port(id).slots, slot.0, conn);
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }

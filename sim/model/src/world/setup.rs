@@ -9,6 +9,7 @@ use super::names::DnsTargets;
 use super::nodes::NodeProcess;
 use super::real::RealServers;
 use super::sentinel::SimulatedSentinel;
+use super::sequence::NodeReadiness;
 use super::{ActiveRun, ScheduledEvent, Scheduler, TraceRecorder, WorldState};
 use crate::check::Checks;
 use rebound_client::{Backoff, Client, ClientId, ClientRandomStreams, ClientSpec, Input};
@@ -18,7 +19,8 @@ use rebound_scenario::results::can_judge;
 use rebound_scenario::scenario::{PathPlan, Plan};
 use rebound_server::sentinel::{HelloLog, InstanceId, SentinelId};
 use rebound_server::valkey::{
-    Behaviour, ClusterSpec, Message, MessagePayloads, NodeId, RedirectLoopGuard, Server, WriteId,
+    AddressBook, Behaviour, ClusterSpec, Message, MessagePayloads, NodeId, RedirectLoopGuard,
+    Server, WriteId,
 };
 
 /// Returns the client specification of each group, in the plan's order.
@@ -173,6 +175,7 @@ impl WorldState {
                 alive: false,
                 begun: Time::NEVER,
                 role: None,
+                readiness: NodeReadiness::new(plan.root_of(NodeId(index as u16))),
                 stopped: 0,
                 interrupted: false,
                 slowed: Vec::new(),
@@ -209,6 +212,10 @@ impl WorldState {
             net,
             servers,
             nodes,
+            addresses: plan.addresses.clone(),
+            refusing_addresses: Vec::new(),
+            terminated: Vec::new(),
+            probing: Vec::new(),
             names: plan.names.iter().map(|to| DnsTargets::to(to)).collect(),
             clients,
             specs,
@@ -240,9 +247,13 @@ impl WorldState {
     pub(super) fn reset(&mut self) {
         let WorldState {
             plan,
-            behaviour: _,
+            behaviour,
             net,
             servers: _,
+            addresses,
+            refusing_addresses,
+            terminated,
+            probing,
             nodes,
             names,
             clients,
@@ -267,11 +278,17 @@ impl WorldState {
         } = self;
         net.reset();
         for (index, node) in nodes.iter_mut().enumerate() {
+            node.behaviour = plan.nodes[index].behaviour.unwrap_or(*behaviour);
+            let id = NodeId(index as u16);
+            addresses.move_node(id, AddressBook::of(id));
             node.reset(
                 &plan.nodes[index].config,
                 plan.root_of(NodeId(index as u16)),
             );
         }
+        refusing_addresses.clear();
+        terminated.clear();
+        probing.clear();
         names.clear();
         names.extend(plan.names.iter().map(|to| DnsTargets::to(to)));
         clients.iter_mut().for_each(SimulatedClient::reset);

@@ -1,4 +1,4 @@
-//! The scenario's timeline: steps that run at a fixed time or on a trigger.
+//! The scenario's timeline: steps that run at a fixed time, on a trigger or in sequence.
 
 use super::steps::TimelineStepProblem;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
@@ -20,12 +20,15 @@ impl ActiveRun<'_> {
     /// Schedules the timeline. Call this after the nodes have started, so that their initial roles
     /// fire no trigger.
     pub(super) fn plan_timeline(&mut self, sched: &mut Scheduler) {
-        for (index, item) in self.state.plan.timeline.iter().enumerate() {
+        let plan = self.state.plan.clone();
+        for (index, item) in plan.timeline.iter().enumerate() {
             let index = index as u16;
             match item.occasion {
                 StepTiming::At(at) => {
                     sched.schedule(at + item.after, ScheduledEvent::Timeline(index).into())
                 }
+                StepTiming::Then(_) if index == 0 => self.follow_with(index, sched),
+                StepTiming::Then(_) => {}
                 StepTiming::When {
                     trigger,
                     not_before,
@@ -88,6 +91,10 @@ impl ActiveRun<'_> {
             self.send_raw(*process, commands.clone(), sched);
         } else if let TimelineAction::Point(name, nodes) = action {
             self.point(*name, nodes, sched);
+        } else if let TimelineAction::RestartWith(process, changes) = action {
+            self.restart_with(*process, changes, sched);
+        } else if let TimelineAction::Terminate(process, grace) = action {
+            self.terminate(*process, *grace, sched);
         } else if let TimelineAction::Restart(node) = action {
             self.restart(*node, sched);
         } else if let TimelineAction::Sentinel(id, done) = action
@@ -97,6 +104,7 @@ impl ActiveRun<'_> {
         } else {
             self.begin_fault(action, None, sched);
         }
+        self.follow_with(item + 1, sched);
     }
 
     /// Tells the step tracker that a step is due.
@@ -138,18 +146,28 @@ impl ActiveRun<'_> {
         let too_late = state.healed.then_some(TimelineStepProblem::AfterHealing);
         match *action {
             TimelineAction::Point(..) | TimelineAction::JumpClock(..) => None,
-            TimelineAction::Operator(id, _) | TimelineAction::Send(InstanceId::Node(id), _) => {
-                not_serving(id)
-            }
-            TimelineAction::Send(process @ InstanceId::Sentinel(id), _) => {
+            TimelineAction::Operator(id, _)
+            | TimelineAction::Send(InstanceId::Node(id), _)
+            | TimelineAction::Terminate(InstanceId::Node(id), _) => not_serving(id),
+            TimelineAction::Send(process @ InstanceId::Sentinel(id), _)
+            | TimelineAction::Terminate(process @ InstanceId::Sentinel(id), _) => {
                 (!state.recorder.steps.is_running(id))
                     .then_some(TimelineStepProblem::NotRunning(process))
             }
-            TimelineAction::Restart(id) if node(id).down > 0 => {
+            TimelineAction::Wait => None,
+            TimelineAction::RestartWith(process @ InstanceId::Sentinel(id), _) => {
+                (state.recorder.steps.is_running(id))
+                    .then_some(TimelineStepProblem::AlreadyRunning(process))
+            }
+            TimelineAction::Restart(id) | TimelineAction::RestartWith(InstanceId::Node(id), _)
+                if node(id).down > 0 =>
+            {
                 Some(TimelineStepProblem::HostIsDown(id))
             }
-            TimelineAction::Restart(id) => (node(id).has_process(now))
-                .then_some(TimelineStepProblem::AlreadyRunning(InstanceId::Node(id))),
+            TimelineAction::Restart(id) | TimelineAction::RestartWith(InstanceId::Node(id), _) => {
+                (node(id).has_process(now))
+                    .then_some(TimelineStepProblem::AlreadyRunning(InstanceId::Node(id)))
+            }
             TimelineAction::Crash(id, _) => too_late.or_else(|| not_serving(id)),
             TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..) => {
                 too_late.or_else(|| not_serving(id).filter(|_| !node(id).has_process(now)))

@@ -458,6 +458,8 @@ pub(super) struct Handshake {
     pub wait: HandshakeWait,
     /// `true` if a [`SynGivenUp`](crate::NetEvent::SynGivenUp) event is pending.
     pub armed: bool,
+    /// `true` if the SYN is refused even if the host listens.
+    pub(super) is_refused: bool,
 }
 
 /// A slot of the connection table. The fields that every message needs come first.
@@ -503,6 +505,7 @@ impl Default for Connection {
                 latencies: [Duration::ZERO; 2],
                 wait: HandshakeWait::Nothing,
                 armed: false,
+                is_refused: false,
             },
             nagle: None,
             keepalive: [KeepaliveTimer::OFF; 2],

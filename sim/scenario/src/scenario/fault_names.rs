@@ -43,6 +43,9 @@ fn action_name(plan: &Plan, action: &TimelineAction) -> String {
         TimelineAction::HostDown(node, _) => ("host-down", plan.node_name(*node).to_owned()),
         TimelineAction::Send(process, _) => ("send", plan.names().party(*process)),
         TimelineAction::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
+        TimelineAction::RestartWith(process, _) => ("restart", plan.names().party(*process)),
+        TimelineAction::Terminate(process, _) => ("terminate", plan.names().party(*process)),
+        TimelineAction::Wait => return "wait".to_owned(),
         TimelineAction::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
     };
     format!("{kind}/{target}")

@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::check_config::CheckConfig;
 use super::check_id::CheckId;
+use super::lifecycle::{AwaitedState, VacatedAddress};
 use super::plan::{ExpectedVerdict, TriggerMessage};
 use super::string_or_object::{
     BehaviourName, ClientPolicySpec, ClientStartWindow, ConfigOverrides, Latency, NameList,
@@ -275,6 +276,8 @@ pub struct SentinelSection {
     /// The number of Sentinels that must consider the primary down. The leader of a failover always
     /// needs the votes of a majority as well. Default: a majority.
     pub quorum: Option<u32>,
+    /// The name under which they monitor the primary. Default `mymaster`.
+    pub service: Option<String>,
     /// The monitored primary. Default: the first primary.
     pub primary: Option<String>,
     /// Starts the Sentinels without prior state: they discover the replicas with the first `INFO`,
@@ -301,7 +304,8 @@ pub struct SentinelSection {
     pub server_config: ServerConfig,
 }
 
-/// A timeline step: `do` an action `at` a time or `when` a trigger fires.
+/// A timeline step: `do` an action `at` a time, `when` a trigger fires, or `then`, after the
+/// previous step.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a timeline step, which is an object")]
 #[serde(rename = "Item")]
@@ -310,17 +314,37 @@ pub struct StepSpec {
     pub at: Option<Duration>,
     /// The trigger.
     pub when: Option<TriggerSpec>,
+    /// Runs the step once the previous one has run. Default false.
+    #[serde(default)]
+    pub then: bool,
+    /// With `then`: a state to wait for.
+    pub wait_for: Option<WaitSpec>,
     /// With `when`: earlier occurrences do not count. Default 0.
     pub not_before: Option<Duration>,
-    /// The delay between the time or trigger and the action. Default 0.
+    /// The delay after the time, the trigger or the previous step. Default 0.
     pub after: Option<Duration>,
     /// Allows the step not to take effect. Default false: a run in which the step is rejected or
     /// never triggers is inconclusive.
     #[serde(default)]
     pub may_fail: bool,
-    /// The action.
+    /// The action. A step with `then` needs none.
     #[serde(rename = "do")]
-    pub action: ActionSpec,
+    pub action: Option<ActionSpec>,
+}
+
+/// A state that a step waits for.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a state to wait for, which is an object"
+)]
+pub struct WaitSpec {
+    /// The node or Sentinel. Not allowed with `cluster-healthy`.
+    pub node: Option<String>,
+    /// The state.
+    pub is: AwaitedState,
+    /// The longest wait. Default: until the run ends.
+    pub within: Option<Duration>,
 }
 
 /// A trigger: a node or a Sentinel, and exactly one of the other fields.
@@ -479,8 +503,21 @@ pub enum ActionSpec {
     },
     /// A dead process is started. It accepts connections after `boot`.
     Restart {
-        /// The node.
+        /// The node or Sentinel.
         node: String,
+        /// The version that it runs from now on. Default: unchanged.
+        behaviour: Option<BehaviourName>,
+        /// A node's new host name or IP address. Default: unchanged.
+        address: Option<String>,
+        /// With `address`: the fate of connections to the old one. Default `silent`.
+        old_address: Option<VacatedAddress>,
+    },
+    /// A process receives SIGTERM, and SIGKILL if it outlives the grace period.
+    Terminate {
+        /// The node or Sentinel.
+        node: String,
+        /// The grace period. Default 30s.
+        grace: Option<Duration>,
     },
     /// A machine's wall clock jumps and stays at the new offset. Needs real servers.
     JumpClock {

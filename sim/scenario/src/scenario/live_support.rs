@@ -1,10 +1,14 @@
 //! The limits of live runs: the parts of a scenario that cannot run on real servers in real time.
 
-use super::plan::{HostSelector, NodePlan, PathFault, Paths, Plan, SentinelAction, TimelineAction};
+use super::plan::{
+    HostSelector, NodePlan, PathFault, Paths, Plan, SentinelAction, StepTiming, TimelineAction,
+};
 use super::request::request;
 use super::resolve::is_default_latency;
 use rebound_engine::{Distribution, Duration, Probability, ReplayFallback};
 use rebound_net::{HostId, TcpTimers};
+use rebound_server::sentinel::SentinelCommand;
+use rebound_server::valkey::codec::MONITORED;
 use rebound_server::valkey::{Config, HASH_SLOTS, Parameter, Persistence};
 
 /// A part of a scenario that prevents a live run.
@@ -56,6 +60,12 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
                 refuse(format!("sentinel.{name}"), why);
             }
         }
+    }
+    if plan.sentinel_service() != MONITORED {
+        refuse(
+            "sentinel.service".to_owned(),
+            "live runs use the name mymaster",
+        );
     }
     if !plan.names.is_empty() {
         refuse("names".to_owned(), "live runs do not support names");
@@ -112,6 +122,12 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
         }
     }
     for (place, item) in plan.timeline.iter().enumerate() {
+        if let StepTiming::Then(_) = item.occasion {
+            refuse(
+                format!("timeline[{place}]"),
+                "\"then\" runs only in virtual time",
+            );
+        }
         if item.waits_for_real_server() {
             let why = "this trigger fires only in virtual time";
             refuse(format!("timeline[{place}]"), why);
@@ -199,7 +215,18 @@ fn action_obstacle(plan: &Plan, action: &TimelineAction) -> Option<String> {
         TimelineAction::Sentinel(_, SentinelAction::HostDown(_)) => {
             Some("Sentinels run on this machine, which cannot be taken down".to_owned())
         }
-        TimelineAction::Sentinel(..) => None,
+        TimelineAction::Sentinel(_, SentinelAction::Commands(commands)) => {
+            let is_supported = |it: &SentinelCommand| {
+                matches!(it, SentinelCommand::Failover(_) | SentinelCommand::Reset)
+            };
+            (!commands.iter().all(is_supported))
+                .then(|| "SENTINEL MONITOR, REMOVE and SET run only in virtual time".to_owned())
+        }
+        TimelineAction::RestartWith(..) => {
+            Some("a version or an address changes only in virtual time".to_owned())
+        }
+        TimelineAction::Terminate(..) => Some("\"terminate\" runs only in virtual time".to_owned()),
+        TimelineAction::Sentinel(..) | TimelineAction::Wait => None,
         TimelineAction::Paths(_, PathFault::Loss(_), _) => {
             Some("a TCP proxy cannot drop segments".to_owned())
         }

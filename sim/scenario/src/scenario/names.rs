@@ -34,6 +34,11 @@ impl<'a> DisplayNames<'a> {
         &self.plan.name
     }
 
+    /// Returns the name under which Sentinels monitor the primary.
+    pub fn sentinel_service(&self) -> &'a str {
+        self.plan.sentinel_service()
+    }
+
     /// Returns a node's name.
     pub fn node(&self, node: NodeId) -> &'a str {
         self.plan.node_name(node)
@@ -140,15 +145,16 @@ impl<'a> DisplayNames<'a> {
     /// Returns the name of the node that listens at `addr`, or `host:port` if none does.
     pub fn listener(&self, addr: Addr) -> String {
         match self.plan.addresses.node(addr) {
-            Some(node) => self.node(node).to_owned(),
-            None => self.address(addr),
+            Some(node) if addr == AddressBook::of(node) => self.node(node).to_owned(),
+            Some(_) | None => self.address(addr),
         }
     }
 
     /// Returns the name by which a scenario refers to `addr`: that of its node, or else its host.
     pub fn host_at(&self, addr: Addr) -> &'a str {
         let entry = self.plan.addresses.entry(addr);
-        entry.node.map_or(&entry.host, |node| self.node(node))
+        (entry.node.filter(|node| addr == AddressBook::of(*node)))
+            .map_or(&entry.host, |node| self.node(node))
     }
 
     /// Returns the address that a node replicates from at the start.

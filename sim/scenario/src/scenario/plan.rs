@@ -3,6 +3,7 @@
 use super::check_config::CheckConfig;
 use super::check_id::CheckId;
 use super::external_clients::RecordedClients;
+use super::lifecycle::{RestartChanges, StepWait};
 use super::overrides::ScenarioOverride;
 use super::real::RealServerPlan;
 use rebound_client::{ClientId, Policy, Workload};
@@ -227,6 +228,8 @@ pub enum StepTiming {
         /// The trigger is ignored before this time.
         not_before: Time,
     },
+    /// After the previous step, and once a state holds.
+    Then(Option<StepWait>),
 }
 
 /// An event that a timeline step can wait for.
@@ -313,6 +316,12 @@ pub enum TimelineAction {
     JumpClock(InstanceId, i64),
     /// The operator sends a real server these entries of [`RealServerPlan::commands`].
     Send(InstanceId, Range<u32>),
+    /// A dead process is started with another version, or at another address.
+    RestartWith(InstanceId, RestartChanges),
+    /// A process receives `SIGTERM`, and `SIGKILL` after this grace period.
+    Terminate(InstanceId, Duration),
+    /// No action: the step only waits.
+    Wait,
 }
 
 impl TimelineAction {
@@ -331,6 +340,9 @@ impl TimelineAction {
             | TimelineAction::HostDown(..)
             | TimelineAction::JumpClock(..)
             | TimelineAction::Send(..)
+            | TimelineAction::RestartWith(..)
+            | TimelineAction::Terminate(..)
+            | TimelineAction::Wait
             | TimelineAction::Restart(_) => &[],
         }
     }
@@ -441,9 +453,7 @@ impl Plan {
 
     /// Returns the operator's commands in the timeline and in faults.
     pub fn operators_commands(&self) -> impl Iterator<Item = &Command> {
-        let timeline = self.timeline.iter().map(|item| &item.action);
-        let faults = self.faults.specs.iter().map(|fault| &fault.action);
-        timeline.chain(faults).flat_map(TimelineAction::commands)
+        self.actions().flat_map(TimelineAction::commands)
     }
 
     /// Returns `true` if the operator moves slots to another shard.
@@ -456,9 +466,13 @@ impl Plan {
             .any(|command| moves.contains(&command.kind()))
     }
 
-    /// Returns a node's name.
+    /// Returns a node's name. Sentinel's messages identify a node that has moved by the index of
+    /// its new address, and the name of that is its host.
     pub fn node_name(&self, node: NodeId) -> &str {
-        &self.nodes[usize::from(node.0)].name
+        match self.nodes.get(usize::from(node.0)) {
+            Some(own) => &own.name,
+            None => &self.addresses.entry(AddressBook::of(node)).host,
+        }
     }
 
     /// Returns a client's name: its group and its index there, such as `app/17`.

@@ -31,7 +31,7 @@ impl ValidationError {
 
 /// The parts of a scenario that others refer to, each with the parts whose validity depends on it.
 /// The first match counts, and the empty path is the whole scenario.
-const DEPENDENTS: [(&str, &[&str]); 19] = [
+const DEPENDENTS: [(&str, &[&str]); 20] = [
     ("behaviour", &["expect"]),
     ("checks", &["expect"]),
     ("config", &["password"]),
@@ -46,6 +46,7 @@ const DEPENDENTS: [(&str, &[&str]); 19] = [
     ("clients", &["network", "timeline", "faults"]),
     ("sentinel.count", &[""]),
     ("sentinel.version", &["timeline", "faults"]),
+    ("sentinel.service", &["timeline", "faults"]),
     ("sentinel.*", &["sentinel"]),
     ("sentinel", &[""]),
     ("cluster", &[""]),

@@ -1,7 +1,6 @@
 //! Sentinel's commands and events (`sentinelCommand` and `sentinelEvent`, sentinel.c).
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::MONITORED;
 use rebound_sim::sentinel::{
     self, InstanceId, InstanceInfo, SentinelEvent, SentinelId, SentinelInfo,
 };
@@ -30,7 +29,9 @@ fn instance(
     primary: InstanceId,
 ) -> (&'static str, String) {
     match instance_id {
-        InstanceId::Node(_) if instance_id == primary => ("master", MONITORED.to_owned()),
+        InstanceId::Node(_) if instance_id == primary => {
+            ("master", session.plan.sentinel_service().to_owned())
+        }
         InstanceId::Node(_) => ("slave", format!("{HOST}:{}", port(session, instance_id))),
         InstanceId::Sentinel(sentinel) => ("sentinel", id(sentinel)),
     }
@@ -55,8 +56,9 @@ pub(crate) fn event(
     let [at, primary_at] =
         [about, primary].map(|instance_id| format!("{HOST} {}", port(session, instance_id)));
     let quorum = session.plan.sentinel.as_ref()?.config.quorum;
+    let service = session.plan.sentinel_service();
     let text = match (what, about == primary) {
-        (SentinelEvent::SwitchPrimary, _) => format!("{MONITORED} {at} {primary_at}"),
+        (SentinelEvent::SwitchPrimary, _) => format!("{service} {at} {primary_at}"),
         (SentinelEvent::NewEpoch, _) => number.to_string(),
         (SentinelEvent::VoteForLeader, _) => format!("{name} {number}"),
         (SentinelEvent::TiltBegins, _) => "#tilt mode entered".to_owned(),
@@ -65,7 +67,7 @@ pub(crate) fn event(
             format!("{kind} {name} {at} #quorum {number}/{quorum}")
         }
         (_, true) => format!("{kind} {name} {at}"),
-        (_, false) => format!("{kind} {name} {at} @ {MONITORED} {primary_at}"),
+        (_, false) => format!("{kind} {name} {at} @ {service} {primary_at}"),
     };
     (!what.is_refusal()).then(|| (Arg::new(what.name()), Arg::new(text)))
 }
@@ -132,7 +134,7 @@ fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> 
 
 /// `sentinelGetPrimaryByNameOrReplyError`
 fn check_name(call: &CommandCall) -> Result<(), CommandError> {
-    if *call.args[2] == *MONITORED.as_bytes() {
+    if *call.args[2] == *call.config.plan.sentinel_service().as_bytes() {
         Ok(())
     } else {
         Err(CommandError::err("No such master with that name"))
@@ -176,10 +178,10 @@ pub(super) fn myid(_: &mut CommandCall, survey: &SentinelInfo) -> HandlerResult 
     Ok(RespFrame::text(id(survey.id)))
 }
 
-pub(super) fn role(_: &mut CommandCall, _: &SentinelInfo) -> HandlerResult {
+pub(super) fn role(call: &mut CommandCall, _: &SentinelInfo) -> HandlerResult {
     Ok(RespFrame::array([
         RespFrame::text("sentinel"),
-        RespFrame::array([RespFrame::text(MONITORED)]),
+        RespFrame::array([RespFrame::text(call.config.plan.sentinel_service())]),
     ]))
 }
 
@@ -193,7 +195,8 @@ pub(super) fn info(call: &mut CommandCall, survey: &SentinelInfo) -> HandlerResu
         "sentinel_masters:1".to_owned(),
         format!("sentinel_tilt:{}", u8::from(survey.tilt)),
         format!(
-            "master0:name={MONITORED},status={status},address={HOST}:{},slaves={},sentinels={}",
+            "master0:name={},status={status},address={HOST}:{},slaves={},sentinels={}",
+            call.config.plan.sentinel_service(),
             port(call.config, survey.primary.who),
             survey.replicas.len(),
             survey.sentinels.len() + 1,

@@ -23,6 +23,13 @@ impl Sentinel {
         } else if command == Command::Subscribe(EVENTS) {
             self.set_subscriber(peer, true);
             Reply::Subscribed
+        } else if !self.monitors
+            && matches!(
+                command,
+                Command::Sentinel(SentinelQuery::PrimaryAddress | SentinelQuery::Primaries)
+            )
+        {
+            Reply::Nil
         } else if let Command::Sentinel(query) = command {
             Reply::Sentinel(self.answer_query(query, ctx))
         } else {
@@ -39,7 +46,7 @@ impl Sentinel {
                 epoch,
                 candidate,
             } => {
-                let known = asked == self.primary;
+                let known = self.monitors && asked == self.primary;
                 let down = known && primary.down && self.tilt.is_none();
                 let vote = match candidate.filter(|_| known) {
                     Some(candidate) => self.vote_for(epoch, candidate, ctx),

@@ -34,7 +34,7 @@ impl Sentinel {
     /// `sentinelProcessHelloMessage`: adds an unknown sender, and adopts a higher epoch or a
     /// primary with a higher `config_epoch`. This also runs in TILT.
     pub(super) fn process_hello(&mut self, hello: Hello, ctx: &mut Context<'_>) {
-        if hello.from == self.id {
+        if hello.from == self.id || !self.monitors {
             return;
         }
         let sender = InstanceId::Sentinel(hello.from);

@@ -42,7 +42,8 @@ impl Sentinel {
         let particulars = ctx.particulars.get(particulars);
         self.detect_reboot(index, particulars.run_id, ctx);
         if self.is_primary(index) {
-            for replica in particulars.replicas.iter().map(InstanceId::Node) {
+            for node in particulars.replicas.iter() {
+                let replica = InstanceId::Node(self.moved.get(&node).copied().unwrap_or(node));
                 if self.index_of(replica).is_none() {
                     self.add_instance(replica, SentinelEvent::MetReplica, ctx);
                 }

@@ -1,8 +1,9 @@
 //! Sentinel's inputs, effects and context.
 
 use super::failover::FailoverMode;
+use super::reconfigure::SentinelSetting;
 use super::{HelloLog, InstanceId, SentinelEvent, SentinelId};
-use crate::valkey::{InfoFieldsLog, NodeId, Reply, Request, RequestTag};
+use crate::valkey::{Addr, InfoFieldsLog, NodeId, Reply, Request, RequestTag};
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
 
 /// An outgoing connection (`instanceLink`). Sentinel opens a command connection to every instance,
@@ -14,11 +15,17 @@ impl ConnSlot {
     /// The first slot of a connection to a Sentinel. There are at most 16 nodes, with two slots
     /// each.
     const SENTINELS: u32 = 32;
+    /// The first slot of a connection to an address to which a node has moved. There are fewer than
+    /// 16 Sentinels.
+    const MOVED: u32 = 64;
 
     /// Returns the command connection to an instance.
     pub const fn commands(id: InstanceId) -> ConnSlot {
         match id {
-            InstanceId::Node(node) => ConnSlot(node.0 as u32 * 2),
+            InstanceId::Node(node) if node.0 as u32 * 2 < ConnSlot::SENTINELS => {
+                ConnSlot(node.0 as u32 * 2)
+            }
+            InstanceId::Node(node) => ConnSlot(ConnSlot::MOVED + node.0 as u32 * 2),
             InstanceId::Sentinel(sentinel) => ConnSlot(ConnSlot::SENTINELS + sentinel.0 as u32 * 2),
         }
     }
@@ -30,6 +37,9 @@ impl ConnSlot {
 
     /// Returns the instance at the other end.
     pub const fn instance(self) -> InstanceId {
+        if let Some(index) = self.0.checked_sub(ConnSlot::MOVED) {
+            return InstanceId::Node(NodeId((index / 2) as u16));
+        }
         match self.0.checked_sub(ConnSlot::SENTINELS) {
             None => InstanceId::Node(NodeId((self.0 / 2) as u16)),
             Some(index) => InstanceId::Sentinel(SentinelId((index / 2) as u8)),
@@ -52,6 +62,12 @@ pub enum SentinelCommand {
     Failover(FailoverMode),
     /// `SENTINEL RESET pattern`
     Reset,
+    /// `SENTINEL MONITOR name host port quorum`
+    Monitor(Addr, u32),
+    /// `SENTINEL REMOVE name`
+    Remove,
+    /// `SENTINEL SET name option value`
+    Set(SentinelSetting),
 }
 
 /// An input to Sentinel.

@@ -3,6 +3,9 @@
 //! Sentinels monitor a primary and its replicas. They fail the primary over on command, or when a
 //! quorum considers it down. Requests, replies and wake-ups go in; commands to nodes and to other
 //! Sentinels come out.
+//!
+//! Sentinel knows a node only by its address. A [`NodeId`] here is therefore an index into the
+//! address book, and a node that has moved is two instances, as it is for a real Sentinel.
 
 mod commands;
 mod election;
@@ -12,6 +15,7 @@ mod info;
 mod instance;
 mod interface;
 mod monitor;
+mod reconfigure;
 mod release;
 mod report;
 mod requests;
@@ -27,12 +31,15 @@ pub use crate::valkey::sentinel_messages::{
 };
 pub use failover::FailoverMode;
 pub use interface::{ConnSlot, Context, Effect, IncomingConnSlot, Input, SentinelCommand};
+pub use reconfigure::SentinelSetting;
 pub use release::SentinelRelease;
 pub use report::{InstanceInfo, SentinelInfo};
 pub use timers::SentinelTimers;
 
 #[doc(hidden)]
 pub use crate::compat::sentinel::*;
+
+use std::collections::BTreeMap;
 
 use self::election::VoteState;
 use self::failover::FailoverProgress;
@@ -93,6 +100,12 @@ pub struct Sentinel {
     config: SentinelConfig,
     /// The peers' reports do not expire while this Sentinel considers the primary up.
     keeps_stale_down_reports: bool,
+    /// `config` and `keeps_stale_down_reports` at the start of a run.
+    initial: (SentinelConfig, bool),
+    /// `false` from `SENTINEL REMOVE` until `SENTINEL MONITOR`.
+    monitors: bool,
+    /// The addresses under which a primary's `INFO` lists replicas that have moved.
+    moved: BTreeMap<NodeId, NodeId>,
     /// The primary in the initial configuration file.
     configured: NodeId,
     /// The file's `known-replica` and `known-sentinel` lines. A new Sentinel has none.
@@ -131,6 +144,9 @@ impl Sentinel {
         let mut sentinel = Sentinel {
             id,
             keeps_stale_down_reports: config.release.keeps_stale_down_reports(),
+            initial: (config.clone(), config.release.keeps_stale_down_reports()),
+            monitors: true,
+            moved: BTreeMap::new(),
             config,
             configured: primary,
             known: known.into_iter().collect(),
@@ -154,10 +170,15 @@ impl Sentinel {
     /// an outage.
     pub fn set_keeps_stale_down_reports(&mut self, keeps: bool) {
         self.keeps_stale_down_reports = keeps;
+        self.initial.1 = keeps;
     }
 
     /// Restores the initial state for a new run.
     pub fn reset(&mut self) {
+        self.config.clone_from(&self.initial.0);
+        self.keeps_stale_down_reports = self.initial.1;
+        self.monitors = true;
+        self.moved.clear();
         self.primary = self.configured;
         self.config_epoch = 0;
         self.epoch = 0;
@@ -183,9 +204,12 @@ impl Sentinel {
             config: _,
             keeps_stale_down_reports: _,
             configured: _,
+            initial: _,
+            moved: _,
             known: _,
             // Persisted in the configuration file.
             primary: _,
+            monitors: _,
             config_epoch: _,
             epoch: _,
             vote: _,
@@ -223,8 +247,7 @@ impl Sentinel {
                 ctx.effects.push(Effect::WakeAt(ctx.now + Duration(first)));
             }
             Input::Wake => self.tick(ctx),
-            Input::Command(SentinelCommand::Failover(mode)) => self.failover_command(mode, ctx),
-            Input::Command(SentinelCommand::Reset) => self.reset_command(ctx),
+            Input::Command(command) => self.operator_command(command, ctx),
             Input::Connected(slot) => self.handle_connected(slot, ctx),
             Input::Disconnected(slot) => {
                 if let Some(index) = self.index_of(slot.instance()) {

@@ -31,7 +31,9 @@ impl Sentinel {
     pub(super) fn tick(&mut self, ctx: &mut Context<'_>) {
         self.check_tilt(ctx);
         let primary = self.primary_index();
-        self.handle_instance(primary, ctx);
+        if self.monitors {
+            self.handle_instance(primary, ctx);
+        }
         for sentinels in [false, true] {
             for position in 0..self.order.len() {
                 let index = self.order[position];

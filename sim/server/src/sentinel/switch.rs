@@ -69,7 +69,7 @@ impl Sentinel {
     }
 
     /// The part of `sentinelResetPrimary` that does not touch the instance table.
-    fn reset_failover(&mut self) {
+    pub(super) fn reset_failover(&mut self) {
         self.failover = FailoverProgress::default();
         self.vote.leader = None;
         self.objectively_down = false;
@@ -84,7 +84,7 @@ impl Sentinel {
 }
 
 /// Closes both connections to an instance.
-fn close(id: InstanceId, ctx: &mut Context<'_>) {
+pub(super) fn close(id: InstanceId, ctx: &mut Context<'_>) {
     for slot in [ConnSlot::commands(id), ConnSlot::subscription(id)] {
         ctx.effects.push(Effect::Close(slot));
     }

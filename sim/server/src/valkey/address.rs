@@ -39,6 +39,8 @@ pub struct AddressBook {
     endpoints: Vec<Addr>,
     /// The name of each node: its host, or `host:port`.
     names: Vec<String>,
+    /// The address at which each node listens, which a restart can change.
+    current: Vec<Addr>,
 }
 
 /// Splits `HOST`, `HOST:PORT`, `IPV6`, `[IPV6]` or `[IPV6]:PORT`. Returns `None` for anything else.
@@ -72,6 +74,7 @@ impl AddressBook {
         let entries: Vec<AddressEntry> = names.iter().zip(ports).enumerate().map(entry).collect();
         AddressBook {
             endpoints: (0..entries.len()).map(|n| Addr(n as u16)).collect(),
+            current: (0..entries.len()).map(|n| Addr(n as u16)).collect(),
             entries,
             names,
         }
@@ -80,6 +83,25 @@ impl AddressBook {
     /// Sets the address that cluster redirects and topologies give for `node`.
     pub fn announce(&mut self, node: NodeId, endpoint: Addr) {
         self.endpoints[usize::from(node.0)] = endpoint;
+    }
+
+    /// Reserves `addr` for `node`, which can later [move](Self::move_node) there.
+    pub fn reserve(&mut self, addr: Addr, node: NodeId) {
+        self.entries[usize::from(addr.0)].node = Some(node);
+    }
+
+    /// Makes `node` listen at `addr`, and announce it unless it announces a host name.
+    pub fn move_node(&mut self, node: NodeId, addr: Addr) {
+        let old = std::mem::replace(&mut self.current[usize::from(node.0)], addr);
+        if self.endpoint(node) == old {
+            self.announce(node, addr);
+        }
+    }
+
+    /// Returns the address at which `node` listens: [`AddressBook::of`], unless it has moved.
+    #[inline]
+    pub fn current(&self, node: NodeId) -> Addr {
+        self.current[usize::from(node.0)]
     }
 
     /// Returns the client-facing address of `node` in a cluster: its announced host name, if it has
@@ -139,7 +161,7 @@ impl AddressBook {
         (0..).map(NodeId).zip(self.names.iter().map(String::as_str))
     }
 
-    /// Returns the announced address of `node`.
+    /// Returns the address of `node` at the start of a run.
     #[inline]
     pub const fn of(node: NodeId) -> Addr {
         Addr(node.0)

@@ -445,6 +445,21 @@ pub enum ProcessEvent {
         /// `true` if it serves its old data meanwhile. Otherwise it replies `-LOADING`.
         serves_old_data: bool,
     },
+    /// The process receives `SIGTERM`.
+    Terminated {
+        /// The time until `SIGKILL`.
+        grace: Duration,
+    },
+    /// The next process will listen at another address.
+    Moves {
+        /// The new address.
+        to: Addr,
+    },
+    /// The next process will run another modelled version.
+    ChangesVersion {
+        /// The new version.
+        to: super::BaseVersion,
+    },
 }
 
 hashed!(enum ProcessEvent {
@@ -455,6 +470,9 @@ hashed!(enum ProcessEvent {
     OutputBufferFull { peer, hard },
     SnapshotRejected { rdb_version },
     LoadsFromSocket { serves_old_data },
+    Terminated { grace },
+    Moves { to },
+    ChangesVersion { to },
 });
 
 /// A trace event of a server.

@@ -53,6 +53,7 @@ pub use protocol::message::{
     BusKind, BusMessage, Encoding, FailoverState, LinkState, Message, PacketId, ReplicationStatus,
     Reply, ReplyValuesRef, Request, RequestTag, Role, TopologyId, WriteId,
 };
+pub use protocol::shutdown_options::ShutdownOnSignal;
 pub use redirect::{Redirect, RedirectKind};
 pub use replication::{MessageId, Offset, ReplId, ReplOp, SnapshotId, StreamEntry};
 pub use script::Script;

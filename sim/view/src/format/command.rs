@@ -1,7 +1,7 @@
 //! Commands as they appear in a story.
 
 use super::{Describe, TextWriter, append, epoch, replid};
-use rebound_sim::scenario::{DisplayNames, MONITORED};
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::sentinel::{self, HELLO};
 use rebound_sim::valkey::codec::{self, CommandToken};
 use rebound_sim::valkey::{Addr, AddressBook, Command, SyncSlots};
@@ -129,7 +129,10 @@ fn sentinel_query(names: DisplayNames<'_>, query: sentinel::SentinelQuery) -> St
             format!("SENTINEL is-master-down-by-addr {primary} {epoch} {candidate}")
         }
         sentinel::SentinelQuery::PrimaryAddress => {
-            format!("SENTINEL get-master-addr-by-name {MONITORED}")
+            format!(
+                "SENTINEL get-master-addr-by-name {}",
+                names.sentinel_service()
+            )
         }
         sentinel::SentinelQuery::Primaries => "SENTINEL masters".to_owned(),
     }

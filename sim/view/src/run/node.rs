@@ -133,9 +133,16 @@ impl NodeView {
                 self.shuts_down = true;
                 true
             }
-            ProcessEvent::ShutsDown { .. }
+            ProcessEvent::ChangesVersion { to } => {
+                self.behaviour =
+                    rebound_sim::valkey::Behaviour::named(to.name()).unwrap_or(self.behaviour);
+                false
+            }
+            ProcessEvent::Terminated { .. }
             | ProcessEvent::OutputBufferFull { .. }
             | ProcessEvent::SnapshotRejected { .. }
+            | ProcessEvent::Moves { .. }
+            | ProcessEvent::ShutsDown { .. }
             | ProcessEvent::ReachedBy { .. } => false,
         }
     }

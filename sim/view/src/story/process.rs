@@ -20,6 +20,16 @@ pub(super) fn event(names: DisplayNames<'_>, what: ProcessEvent) -> String {
                 _ => format!("{replicas} lagging replicas"),
             }
         ),
+        ProcessEvent::Terminated { grace } => {
+            format!("receives SIGTERM, and is killed unless it exits within {grace}")
+        }
+        ProcessEvent::Moves { to } => format!(
+            "moves to {}; its old address leads nowhere",
+            names.address(to)
+        ),
+        ProcessEvent::ChangesVersion { to } => {
+            format!("restarts with the behaviour of {}", to.name())
+        }
         ProcessEvent::ReachedBy { name } => format!(
             "is the new target of {}; open connections stay",
             names.address(name)

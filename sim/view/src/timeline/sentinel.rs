@@ -54,7 +54,7 @@ impl SentinelView {
             | SentinelEvent::NotElected
             | SentinelEvent::FailoverEnd => self.failover = None,
             // Sentinel resets its state for the primary and its replicas.
-            SentinelEvent::SwitchPrimary | SentinelEvent::Reset => {
+            SentinelEvent::SwitchPrimary | SentinelEvent::Reset | SentinelEvent::Removed => {
                 self.failover = None;
                 self.down
                     .retain(|(other, _)| matches!(other, InstanceId::Sentinel(_)));
@@ -87,6 +87,10 @@ impl SentinelView {
             | SentinelEvent::ConvertToReplica
             | SentinelEvent::FixReplica
             | SentinelEvent::RefusedInProgress
+            | SentinelEvent::Monitor
+            | SentinelEvent::Set
+            | SentinelEvent::RefusedDuplicate
+            | SentinelEvent::RefusedNoSuchName
             | SentinelEvent::RefusedNoGoodReplica
             | SentinelEvent::Reboot
             | SentinelEvent::NewEpoch

@@ -31,7 +31,7 @@ fn each_step_of_a_hand_over_is_a_state_with_a_trigger() {
     let steps: Vec<Trigger> = (scenes.filter(|scene| scene.about == [Some(old), Some(new)]))
         .filter_map(|scene| match scene.occasion {
             StepTiming::When { trigger, .. } => Some(trigger),
-            StepTiming::At(_) => None,
+            StepTiming::At(_) | StepTiming::Then(_) => None,
         })
         .collect();
     let asks = Trigger::Sends(old, TriggerMessage::PsyncFailover);

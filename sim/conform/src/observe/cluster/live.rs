@@ -29,7 +29,7 @@ pub(crate) fn compare_live(
 fn first_step(plan: &Plan, begins: Time) -> Time {
     let times = plan.timeline.iter().filter_map(|item| match item.occasion {
         StepTiming::At(time) => Some(time + item.after),
-        StepTiming::When { .. } => None,
+        StepTiming::When { .. } | StepTiming::Then(_) => None,
     });
     times.min().unwrap_or(begins)
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::inspection::RawReply;
 use crate::trace::{Event, FaultKind};
+use rebound_engine::Time;
 use rebound_scenario::results::{StepOutcome, StepReport};
 use rebound_scenario::scenario::{Plan, SentinelAction, TimelineAction};
 use rebound_server::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
@@ -41,6 +42,8 @@ pub(super) enum TimelineStepProblem {
     MigrationFailed(MigrationFailure),
     /// The run ended while the failover or slot migration was in progress.
     InProgress,
+    /// The state of `wait_for` did not hold between these times.
+    WaitedInVain(Time, Time),
 }
 
 /// An operator command that has no reply yet.
@@ -88,6 +91,8 @@ pub(super) struct TimelineStepTracker {
     roles: Vec<Option<Role>>,
     dead_sentinels: Vec<SentinelId>,
     raw_errors: Vec<String>,
+    /// The steps that have sent commands to Sentinels, in order.
+    sentinel_steps: Vec<(SentinelId, usize)>,
 }
 
 impl TimelineStepTracker {
@@ -95,15 +100,14 @@ impl TimelineStepTracker {
         let steps = plan.timeline.iter();
         TimelineStepTracker {
             plan: Arc::clone(plan),
-            actions: steps
-                .map(|step| text::action(plan, &step.action).into())
-                .collect(),
+            actions: steps.map(|step| text::step(plan, step).into()).collect(),
             statuses: vec![NOT_REACHED; plan.timeline.len()],
             requests: Vec::new(),
             operations: Vec::new(),
             roles: vec![None; plan.nodes.len()],
             dead_sentinels: Vec::new(),
             raw_errors: Vec::new(),
+            sentinel_steps: Vec::new(),
         }
     }
 
@@ -114,6 +118,7 @@ impl TimelineStepTracker {
         self.roles.fill(None);
         self.dead_sentinels.clear();
         self.raw_errors.clear();
+        self.sentinel_steps.clear();
     }
 
     pub(super) fn is_running(&self, sentinel: SentinelId) -> bool {
@@ -123,6 +128,12 @@ impl TimelineStepTracker {
     /// Records that `step` is due and has nothing to act on.
     pub(super) fn skip(&mut self, step: usize, problem: TimelineStepProblem) {
         self.statuses[step] = (StepOutcome::NoEffect, Some(problem));
+    }
+
+    /// Records that the state which `step` waits for did not hold from `since` to `until`.
+    pub(super) fn give_up(&mut self, step: usize, since: Time, until: Time) {
+        let problem = TimelineStepProblem::WaitedInVain(since, until);
+        self.statuses[step] = (StepOutcome::NeverTriggered, Some(problem));
     }
 
     /// Records that `step` is about to run. `sentinel` is the Sentinel that it addresses, if any.
@@ -161,7 +172,10 @@ impl TimelineStepTracker {
             Some(sentinel),
         ) = (action, sentinel)
         {
-            let failovers = commands.iter().filter(|it| **it != SentinelCommand::Reset);
+            self.sentinel_steps.push((sentinel, step));
+            let failovers = commands
+                .iter()
+                .filter(|it| matches!(it, SentinelCommand::Failover(_)));
             let started = |_| {
                 operation(
                     OperationKind::SentinelFailover,
@@ -304,10 +318,23 @@ impl TimelineStepTracker {
 
     fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelEvent) {
         let process = InstanceId::Sentinel(sentinel);
-        if note.is_process_event() || note == SentinelEvent::Reset {
+        if note.is_process_event() || matches!(note, SentinelEvent::Reset | SentinelEvent::Removed)
+        {
             self.disturb();
         }
-        if note.is_refusal() {
+        if matches!(
+            note,
+            SentinelEvent::RefusedDuplicate | SentinelEvent::RefusedNoSuchName
+        ) {
+            if let Some(&(_, step)) = self.sentinel_steps.iter().rfind(|(by, _)| *by == sentinel) {
+                self.operations.retain(|it| it.step != step);
+                self.fail(
+                    step,
+                    StepOutcome::Rejected,
+                    TimelineStepProblem::Refused(sentinel, note),
+                );
+            }
+        } else if note.is_refusal() {
             // An earlier request may be in progress, so the refusal is of the latest one.
             if let Some(index) = self.operations.iter().rposition(|it| it.process == process) {
                 let step = self.operations.remove(index).step;

@@ -3,14 +3,32 @@
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
-    PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, TimelineAction, Trigger,
-    TriggerMessage, nearest,
+    PathFault, Plan, SentinelAction, SentinelTarget, StepTiming, StepWait, TimelineAction,
+    TimelineItem, Trigger, TriggerMessage, nearest,
 };
-use rebound_server::sentinel::{FailoverMode, SentinelCommand};
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
+/// Describes a step by its action, or by its wait if it has no action.
+pub(super) fn step(plan: &Plan, step: &TimelineItem) -> String {
+    match (step.occasion, &step.action) {
+        (StepTiming::Then(Some(wait)), TimelineAction::Wait) => {
+            let (subject, state) = awaited(plan, wait);
+            format!("wait until {subject} is {state}")
+        }
+        (_, own) => action(plan, own),
+    }
+}
+
+/// Returns the subject and the state of a wait, such as `old` and `in-sync`.
+fn awaited(plan: &Plan, wait: StepWait) -> (String, &'static str) {
+    match wait.process {
+        Some(process) => (plan.names().party(process), wait.state.name()),
+        None => ("the cluster".to_owned(), "healthy"),
+    }
+}
+
 /// Describes an action in a few words, such as `FAILOVER on old` or `crash new`.
-pub(super) fn action(plan: &Plan, action: &TimelineAction) -> String {
+fn action(plan: &Plan, action: &TimelineAction) -> String {
     let on_node = |verb: &str, node: &NodeId| format!("{verb} {}", plan.node_name(*node));
     match action {
         TimelineAction::Operator(node, commands) => {
@@ -30,7 +48,7 @@ pub(super) fn action(plan: &Plan, action: &TimelineAction) -> String {
                 SentinelTarget::This(sentinel) => plan.names().sentinel(*sentinel),
                 SentinelTarget::Leader => "sentinel/leader".to_owned(),
             };
-            format!("{} {sentinel}", sentinel_action(action))
+            format!("{} {sentinel}", sentinel_action(plan, action))
         }
         TimelineAction::Paths(_, PathFault::Cut(_), lasts) => format!("cut for {lasts}"),
         TimelineAction::Paths(_, PathFault::Clog(_), lasts) => format!("clog for {lasts}"),
@@ -54,21 +72,42 @@ pub(super) fn action(plan: &Plan, action: &TimelineAction) -> String {
                 plan.names().party(*process)
             )
         }
+        TimelineAction::RestartWith(process, changes) => {
+            let version = changes
+                .version
+                .as_ref()
+                .map(|it| format!(" as {}", it.name));
+            let address = changes
+                .address
+                .map(|(to, _)| format!(" at {}", plan.addresses.entry(to).host));
+            format!(
+                "restart {}{}{}",
+                plan.names().party(*process),
+                version.unwrap_or_default(),
+                address.unwrap_or_default()
+            )
+        }
+        TimelineAction::Terminate(process, _) => {
+            format!("terminate {}", plan.names().party(*process))
+        }
+        TimelineAction::Wait => "wait".to_owned(),
         TimelineAction::JumpClock(process, _) => {
             format!("jump_clock {}", plan.names().party(*process))
         }
     }
 }
 
-fn sentinel_action(action: &SentinelAction) -> String {
+fn sentinel_action(plan: &Plan, action: &SentinelAction) -> String {
     match action {
         SentinelAction::Commands(commands) => {
-            let commands = commands.iter().map(|command| match command {
-                SentinelCommand::Failover(FailoverMode::Classic) => "SENTINEL FAILOVER",
-                SentinelCommand::Failover(FailoverMode::Coordinated) => {
-                    "SENTINEL FAILOVER COORDINATED"
-                }
-                SentinelCommand::Reset => "SENTINEL RESET",
+            let address = |addr| {
+                let entry = plan.addresses.entry(addr);
+                (entry.host.clone(), entry.port)
+            };
+            let commands = commands.iter().map(|command| {
+                let mut words = command.words("", address);
+                words.retain(|word| !word.is_empty());
+                words.join(" ")
             });
             format!("{} on", commands.collect::<Vec<_>>().join("; "))
         }
@@ -114,6 +153,25 @@ pub(super) fn problem(
             format!("{} answered \"{error}\".", process(by))
         }
         TimelineStepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
+        TimelineStepProblem::NotReached
+            if matches!(plan.timeline[index].occasion, StepTiming::Then(_)) =>
+        {
+            "The sequence had not reached this step when the run ended.".to_owned()
+        }
+        TimelineStepProblem::WaitedInVain(since, until) => {
+            let StepTiming::Then(Some(wait)) = plan.timeline[index].occasion else {
+                unreachable!("only a step with `wait_for` waits for a state");
+            };
+            let (subject, state) = awaited(plan, wait);
+            let end = if wait.within.is_some_and(|within| since + within <= until) {
+                "when \"within\" expired"
+            } else {
+                "when the run ended (see phases.load_until)"
+            };
+            format!(
+                "The wait never ended: {subject} was not {state} from {since} to {until}, {end}."
+            )
+        }
         TimelineStepProblem::NotReached => "The run ended before the step was due.".to_owned(),
         TimelineStepProblem::AfterHealing => format!(
             "The fault was due after phases.faults_until ({}). Raise that setting.",

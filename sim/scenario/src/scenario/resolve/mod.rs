@@ -14,6 +14,7 @@ mod clients;
 mod cluster;
 mod commands;
 mod expect;
+mod lifecycle;
 mod names;
 mod network;
 mod nodes;
@@ -57,7 +58,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     check::scenario_name(&scenario.name)?;
     let default = BehaviourName("8.0.0-rc1".into());
     let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
-    let limits = limits(&scenario.phases, &scenario.budget)?;
+    let limits = limits(&lifecycle::phases(scenario), &scenario.budget)?;
     let names = NameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
@@ -83,6 +84,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         let added = addresses.intern(name, rebound_server::sentinel::PORT);
         added.map_err(|message| FieldError::new("sentinel.count", message))?;
     }
+    lifecycle::reserve_addresses(scenario, &names, &mut addresses)?;
     let mut real = real::plan(scenario)?;
     let mut context = timeline::ActionTargets {
         real: &mut real,
@@ -90,6 +92,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         addresses: &mut addresses,
         sentinel: sentinel.as_ref(),
         limits: &limits,
+        service: sentinel::service(scenario)?,
     };
     let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
     let faults = timeline::faults(&scenario.faults, &mut context)?;

@@ -172,6 +172,11 @@ impl<'s> NameTable<'s> {
         Addr((self.nodes.len() + index) as u16)
     }
 
+    /// Returns the address after those of the nodes, the DNS names and the Sentinels.
+    pub(super) fn first_free_address(&self) -> Addr {
+        self.address_of(self.dns_names.len() + self.sentinels().count())
+    }
+
     /// Resolves the name of a host or of a set of hosts.
     fn hosts(&self, path: impl Into<String>, name: &str) -> Result<HostSelector> {
         match name {

@@ -160,7 +160,7 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
 }
 
 /// Resolves one node's behaviour, which cannot include a remedy for clients or Sentinels.
-fn node_behaviour(path: String, name: &BehaviourName) -> Result<&'static Behaviour> {
+pub(super) fn node_behaviour(path: String, name: &BehaviourName) -> Result<&'static Behaviour> {
     let behaviour = names::behaviour(&path, name)?;
     if behaviour.remedies.has(Remedy::ExpireDownReports) {
         bail!(

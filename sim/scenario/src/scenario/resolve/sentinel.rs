@@ -3,14 +3,16 @@
 use super::names::NameTable;
 use super::nodes::first_primary;
 use super::{FieldError, Result, check, network};
-use crate::scenario::format::{SentinelSection, TriggerSpec};
+use crate::scenario::format::{ScenarioFile, SentinelSection, TriggerSpec};
 use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
 use crate::scenario::string_or_object::{DelayDistributionShape, Latency};
 use rebound_engine::Duration;
-use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelConfig, SentinelEvent};
-use rebound_server::text::no_such;
-use rebound_server::valkey::NodeId;
+use rebound_server::sentinel::{
+    FailoverMode, SentinelCommand, SentinelConfig, SentinelEvent, SentinelSetting,
+};
+use rebound_server::text::{is_unprintable, no_such, quoted};
 use rebound_server::valkey::codec::MONITORED;
+use rebound_server::valkey::{AddressBook, NodeId};
 
 pub(super) const DEFAULT_SENTINELS: u32 = 3;
 const MAX_SENTINELS: u64 = 15;
@@ -73,43 +75,128 @@ fn monitored_primary(name: &str, nodes: &[NodePlan], names: &NameTable<'_>) -> R
     ))
 }
 
-/// Parses an operator's command to a Sentinel.
-pub(super) fn command(path: &str, text: &str, sentinels: &SentinelPlan) -> Result<SentinelCommand> {
-    const KNOWN: [&str; 2] = ["FAILOVER", "RESET"];
-    let refuse = |message: String| Err(FieldError::new(path, message));
-    let words: Vec<String> = text.split_whitespace().map(str::to_uppercase).collect();
+/// Returns the name under which Sentinels monitor the primary.
+pub(super) fn service(scenario: &ScenarioFile) -> Result<&str> {
+    let written = scenario
+        .sentinel
+        .as_ref()
+        .and_then(|it| it.service.as_deref());
+    let name = written.unwrap_or(MONITORED);
+    // Sentinel writes the name unquoted in its file, its events and its hello messages.
+    let is_separator = |c: char| c.is_whitespace() || is_unprintable(c) || ",\"'".contains(c);
+    if name.is_empty() || name.contains(is_separator) {
+        bail!(
+            "sentinel.service",
+            "found {}, expected a name without spaces, commas and quotes, as Sentinel needs",
+            quoted(name)
+        );
+    }
+    Ok(name)
+}
+
+/// Parses an operator's command to a Sentinel. `SENTINEL SET` gives one command for each option.
+pub(super) fn command(
+    path: &str,
+    text: &str,
+    (sentinels, service): (&SentinelPlan, &str),
+    addresses: &mut AddressBook,
+) -> Result<Vec<SentinelCommand>> {
+    const KNOWN: [&str; 5] = ["FAILOVER", "RESET", "MONITOR", "REMOVE", "SET"];
+    let error = |message: String| FieldError::new(path, message);
+    let written: Vec<&str> = text.split_whitespace().collect();
+    let words: Vec<String> = written.iter().map(|word| word.to_uppercase()).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let monitored = MONITORED.to_uppercase();
-    match words[..] {
+    let monitored = service.to_uppercase();
+    if words.contains(&"AUTH-PASS") {
+        bail!(
+            path,
+            "Rebound gives Sentinels the password itself: expected no auth-pass"
+        );
+    }
+    let one = match words[..] {
         ["SENTINEL", "RESET", pattern] if pattern == "*" || pattern == monitored => {
-            Ok(SentinelCommand::Reset)
+            SentinelCommand::Reset
         }
+        ["SENTINEL", "REMOVE", name] if name == monitored => SentinelCommand::Remove,
         ["SENTINEL", "FAILOVER", name] if name == monitored => {
-            Ok(SentinelCommand::Failover(FailoverMode::Classic))
+            SentinelCommand::Failover(FailoverMode::Classic)
         }
         ["SENTINEL", "FAILOVER", name, "COORDINATED"] if name == monitored => {
             check_coordinated(path, sentinels)?;
-            Ok(SentinelCommand::Failover(FailoverMode::Coordinated))
+            SentinelCommand::Failover(FailoverMode::Coordinated)
         }
-        ["SENTINEL", "FAILOVER", _, other] if other != "COORDINATED" => refuse(no_such(
-            "SENTINEL FAILOVER option",
-            "options",
-            other,
-            &["COORDINATED"],
-        )),
-        ["SENTINEL", "FAILOVER" | "RESET", _, ..] => refuse(format!(
-            "\"{text}\": expected \"{MONITORED}\", the only name that Sentinels watch, and no \
+        ["SENTINEL", "MONITOR", name, ..] if name == monitored => {
+            monitor(&written[3..], addresses).map_err(error)?
+        }
+        ["SENTINEL", "SET", name, ..] if name == monitored => {
+            let (pairs @ [_, ..], []) = written[3..].as_chunks::<2>() else {
+                bail!(
+                    path,
+                    "expected pairs of an option and its value, such as \"quorum 2\""
+                );
+            };
+            let settings = pairs
+                .iter()
+                .map(|[option, value]| SentinelSetting::read(option, value));
+            return settings
+                .map(|it| it.map(SentinelCommand::Set).map_err(error))
+                .collect();
+        }
+        ["SENTINEL", "FAILOVER", _, other] if other != "COORDINATED" => {
+            return Err(error(no_such(
+                "SENTINEL FAILOVER option",
+                "options",
+                other,
+                &["COORDINATED"],
+            )));
+        }
+        ["SENTINEL", known, _, ..] if KNOWN.contains(&known) => bail!(
+            path,
+            "\"{text}\": expected \"{service}\", the only name that Sentinels watch, and no \
              unknown arguments after it"
-        )),
-        ["SENTINEL", "FAILOVER" | "RESET"] => refuse(format!(
-            "\"{text}\" without a name: expected \"{MONITORED}\""
-        )),
-        ["SENTINEL", other, ..] => refuse(no_such("Sentinel command", "commands", other, &KNOWN)),
-        _ => refuse(format!(
+        ),
+        ["SENTINEL", known] if KNOWN.contains(&known) => {
+            bail!(path, "\"{text}\" without a name: expected \"{service}\"")
+        }
+        ["SENTINEL", other, ..] => {
+            return Err(error(no_such(
+                "Sentinel command",
+                "commands",
+                other,
+                &KNOWN,
+            )));
+        }
+        _ => bail!(
+            path,
             "\"{text}\" is not a Sentinel command: expected one such as \"SENTINEL FAILOVER \
-             {MONITORED}\""
-        )),
+             {service}\""
+        ),
+    };
+    Ok(vec![one])
+}
+
+/// Parses the arguments of `SENTINEL MONITOR` after the name.
+fn monitor(
+    arguments: &[&str],
+    addresses: &mut AddressBook,
+) -> std::result::Result<SentinelCommand, String> {
+    let usage = || {
+        "expected SENTINEL MONITOR name host port quorum, with a quorum of at least 1".to_owned()
+    };
+    let [host, port, quorum] = arguments else {
+        return Err(usage());
+    };
+    let (Ok(port), Ok(quorum @ 1..)) = (port.parse::<u16>(), quorum.parse::<u32>()) else {
+        return Err(usage());
+    };
+    let address = addresses.intern(host, port)?;
+    if addresses.node(address).is_none() {
+        return Err(format!(
+            "no node has the address {}: expected a node, or the \"address\" of a restart",
+            quoted(&addresses.text(address))
+        ));
     }
+    Ok(SentinelCommand::Monitor(address, quorum))
 }
 
 /// Requires a release that has `SENTINEL FAILOVER … COORDINATED`.

@@ -3,7 +3,7 @@
 use super::commands::{check_mode, open_transaction};
 use super::names::NameTable;
 use super::process::ProcessTarget;
-use super::{FieldError, Result, check, raw_commands, real, sentinel};
+use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel};
 use crate::scenario::RealServerPlan;
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaults, RoleName,
@@ -30,6 +30,8 @@ pub struct ActionTargets<'k> {
     pub addresses: &'k mut AddressBook,
     pub sentinel: Option<&'k SentinelPlan>,
     pub limits: &'k RunLimits,
+    /// The name under which Sentinels monitor the primary.
+    pub service: &'k str,
     pub real: &'k mut RealServerPlan,
 }
 
@@ -50,13 +52,27 @@ fn timeline_item(
 ) -> Result<TimelineItem> {
     let after = item.after.unwrap_or(Duration::ZERO);
     check::not_longer_than_a_run(format!("{path}.after"), after)?;
-    let action = action(
-        &format!("{path}.do"),
-        &item.action,
-        DurationSource::Own,
-        context,
-    )?;
+    let action = match &item.action {
+        Some(written) => action(&format!("{path}.do"), written, DurationSource::Own, context)?,
+        None if item.then => TimelineAction::Wait,
+        None => bail!(path, "missing field \"do\": expected an action"),
+    };
+    if item.wait_for.is_some() && !item.then {
+        bail!(
+            format!("{path}.wait_for"),
+            "\"wait_for\" goes with \"then\": true, in place of \"at\" or \"when\""
+        );
+    }
     let (timing, field, earliest) = match (&item.at, &item.when) {
+        (None, None) if item.then && item.not_before.is_none() => {
+            let wait = (item.wait_for.as_ref())
+                .map(|wait| lifecycle::wait(&format!("{path}.wait_for"), wait, context.names));
+            (StepTiming::Then(wait.transpose()?), "after", Time::ZERO)
+        }
+        _ if item.then => bail!(
+            format!("{path}.then"),
+            "the step follows the previous one: expected no \"at\", \"when\" or \"not_before\""
+        ),
         (Some(at), None) => {
             if item.not_before.is_some() {
                 bail!(
@@ -79,7 +95,10 @@ fn timeline_item(
             (timing, "not_before", not_before)
         }
         (None, None) => {
-            bail!(path, "neither \"at\" nor \"when\": expected one of them");
+            bail!(
+                path,
+                "neither \"at\" nor \"when\": expected one of them, or \"then\": true"
+            );
         }
         (Some(_), Some(_)) => {
             bail!(path, "both \"at\" and \"when\": expected one of them");
@@ -87,7 +106,9 @@ fn timeline_item(
     };
     let earliest = earliest + after;
     let limits = context.limits;
-    check_start(&format!("{path}.{field}"), earliest, &item.action, limits)?;
+    if let Some(written) = &item.action {
+        check_start(&format!("{path}.{field}"), earliest, written, limits)?;
+    }
     if let (StepTiming::At(_), Some(lasts)) = (timing, length(&action)) {
         let end = earliest + lasts;
         if end > limits.heal_at {
@@ -132,6 +153,7 @@ fn is_fault(act: &ActionSpec) -> bool {
         | ActionSpec::Send { .. }
         | ActionSpec::Point { .. }
         | ActionSpec::Sentinel { .. }
+        | ActionSpec::Terminate { .. }
         | ActionSpec::Restart { .. } => false,
         ActionSpec::Cut(_)
         | ActionSpec::Clog(_)
@@ -166,6 +188,9 @@ fn length(action: &TimelineAction) -> Option<Duration> {
         | TimelineAction::Reset(_)
         | TimelineAction::Restart(_)
         | TimelineAction::Send(..)
+        | TimelineAction::RestartWith(..)
+        | TimelineAction::Terminate(..)
+        | TimelineAction::Wait
         | TimelineAction::JumpClock(..) => None,
     }
 }
@@ -288,10 +313,17 @@ fn action(
             check_command_count(&path, run.len())?;
             match (process("command", name)?, context.sentinel) {
                 (ProcessTarget::Sentinel(sentinel), Some(plan)) => {
-                    let commands = (run.iter().enumerate())
-                        .map(|(n, text)| sentinel::command(&format!("{path}[{n}]"), text, plan));
-                    let commands = SentinelAction::Commands(commands.collect::<Result<_>>()?);
-                    TimelineAction::Sentinel(sentinel, commands)
+                    let mut commands = Vec::new();
+                    for (n, text) in run.iter().enumerate() {
+                        let (path, monitored) = (format!("{path}[{n}]"), (plan, context.service));
+                        commands.extend(sentinel::command(
+                            &path,
+                            text,
+                            monitored,
+                            context.addresses,
+                        )?);
+                    }
+                    TimelineAction::Sentinel(sentinel, SentinelAction::Commands(commands))
                 }
                 (ProcessTarget::Node(node), _) => {
                     TimelineAction::Operator(node, commands(&path, run, context)?)
@@ -389,8 +421,30 @@ fn action(
             let on_node = |id| TimelineAction::HostDown(id, lasts);
             process.action(on_node, SentinelAction::HostDown(lasts))
         }
-        ActionSpec::Restart { node: name } => {
-            process("restart", name)?.action(TimelineAction::Restart, SentinelAction::Restart)
+        ActionSpec::Restart {
+            node: name,
+            behaviour: None,
+            address: None,
+            old_address: None,
+        } => process("restart", name)?.action(TimelineAction::Restart, SentinelAction::Restart),
+        ActionSpec::Restart {
+            node,
+            behaviour,
+            address,
+            old_address,
+        } => {
+            let moves = (address.as_deref(), *old_address);
+            lifecycle::restart_with(
+                &at("restart"),
+                node,
+                behaviour.as_ref(),
+                moves,
+                names,
+                context.addresses,
+            )?
+        }
+        ActionSpec::Terminate { node, grace } => {
+            lifecycle::terminate(&at("terminate"), node, *grace, names)?
         }
         ActionSpec::JumpClock {
             node,

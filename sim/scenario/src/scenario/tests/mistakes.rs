@@ -142,7 +142,13 @@ fn contradictions() {
         /timeline/- | {"when": {"node": "old", "becomes": "replica", "sends": "psync-failover"}, "do": {"restart": {"node": "old"}}} | timeline[0].when | exactly one of
         /timeline/- | {"at": "6s", "do": {"crash": {"node": "old"}}} | timeline[0].at | not before phases.faults_until (5.000000s)
         /timeline/- | {"at": "4s", "after": "2s", "do": {"crash": {"node": "old"}}} | timeline[0].at | 6.000000s is not before
-        /timeline/- | {"at": "9s", "do": {"restart": {"node": "old"}}} | timeline[0].at | phases.load_until (8.000000s)
+        /timeline/- | {"at": "7s", "after": "2s", "do": {"restart": {"node": "old"}}} | timeline[0].at | phases.load_until (8.000000s)
+        /timeline/- | {"at": "1s", "then": true} | timeline[0].then | follows the previous one
+        /timeline/- | {"then": true, "wait_for": {"is": "ready"}} | timeline[0].wait_for | missing field "node"
+        /timeline/- | {"then": true, "wait_for": {"is": "cluster-healthy"}} | timeline[0].wait_for.is | no cluster state
+        /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "address": "new"}}} | timeline[0].do.restart.address | belongs to another node
+        /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "address": "x:1"}}} | timeline[0].do.restart.address | keeps its port
+        /timeline/- | {"at": "1s", "do": {"restart": {"node": "old", "old_address": "silent"}}} | timeline[0].do.restart.old_address | does not change
         /timeline/- | {"when": {"node": "old", "becomes": "replica"}, "not_before": "6s", "do": {"crash": {"node": "old"}}} | timeline[0].not_before | not before phases.faults_until
         /timeline/- | {"at": "1s", "do": {"cut": {"from": "old", "to": "new"}}} | timeline[0].do.cut | missing field "lasts"
         /timeline/- | {"at": "1s", "do": {"pause": {"node": "old", "lasts": "10s"}}} | timeline[0].do | everything heals at phases.faults_until

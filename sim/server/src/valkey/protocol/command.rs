@@ -705,9 +705,15 @@ pub struct Shutdown {
     pub now: bool,
     /// `FAILOVER`: a replica takes over, in a cluster (9.0).
     pub failover: bool,
+    /// `SAVE`: save the dataset even without save points.
+    pub save: bool,
+    /// `FORCE`: exit despite errors, and despite `SAFE`.
+    pub force: bool,
+    /// `SAFE`: a voting primary of a cluster refuses to exit (9.0).
+    pub safe: bool,
 }
 
-hashed!(struct Shutdown { nosave, now, failover });
+hashed!(struct Shutdown { nosave, now, failover, save, force, safe });
 
 /// The mode of `CLIENT UNBLOCK`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]

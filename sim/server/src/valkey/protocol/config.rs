@@ -8,6 +8,7 @@ use strum::{VariantArray, VariantNames};
 use super::config_values::{
     AppendFsync, ClassBufferLimit, DisklessLoad, OutputBufferLimits, SavePoints, parse_bytes,
 };
+use super::shutdown_options::ShutdownOnSignal;
 use crate::valkey::load_time::{self, LoadTime};
 
 /// A server's configuration. Names and defaults are Valkey's (8.0.1, config.c), except for the last
@@ -95,6 +96,8 @@ pub struct Config {
     pub maxclients: u32,
     /// `shutdown-timeout`: the time for which `SHUTDOWN` waits for lagging replicas.
     pub shutdown_timeout: Duration,
+    /// `shutdown-on-sigterm`: the options of the shutdown that `SIGTERM` starts.
+    pub shutdown_on_sigterm: ShutdownOnSignal,
     /// The time to execute one command.
     pub service_time: Duration,
     /// The time of one iteration of the event loop, excluding its commands.
@@ -179,6 +182,7 @@ impl Default for Config {
             tcp_keepalive: Duration::secs(300),
             maxclients: 10_000,
             shutdown_timeout: Duration::secs(10),
+            shutdown_on_sigterm: ShutdownOnSignal::default(),
             service_time: Duration::micros(5),
             turn_time: Duration::micros(10),
             snapshot_save: Duration::millis(20),
@@ -224,6 +228,7 @@ enum ConfigValueSyntax {
     Keyword(&'static [&'static str]),
     SavePoints,
     BufferLimit,
+    ShutdownOptions,
 }
 
 /// The value of a parameter in a [`Config`].
@@ -267,6 +272,12 @@ macro_rules! field {
     };
     (set BufferLimit $field:expr, $setting:expr) => {
         $field.set(ClassBufferLimit::unpack($setting.bits()))
+    };
+    (set ShutdownOptions $field:expr, $setting:expr) => {
+        $field = ShutdownOnSignal::unpack($setting.bits())
+    };
+    (get ShutdownOptions $field:expr) => {
+        ConfigFieldValue::Lines($field.lines())
     };
     (get Seconds $field:expr) => {
         ConfigFieldValue::Number($field.as_nanos())
@@ -388,6 +399,7 @@ parameters! {
     Appendonly "appendonly" appendonly YesNo;
     Appendfsync "appendfsync" appendfsync Keyword(<AppendFsync as VariantNames>::VARIANTS);
     Save "save" save SavePoints;
+    ShutdownOnSigterm "shutdown-on-sigterm" shutdown_on_sigterm ShutdownOptions;
 }
 
 impl Parameter {
@@ -439,6 +451,7 @@ impl Parameter {
             | ConfigValueSyntax::OptionalYesNo
             | ConfigValueSyntax::Keyword(_)
             | ConfigValueSyntax::SavePoints
+            | ConfigValueSyntax::ShutdownOptions
             | ConfigValueSyntax::BufferLimit => None,
         }
     }
@@ -450,6 +463,7 @@ impl Parameter {
             }
             ConfigValueSyntax::Keyword(words) => words[value as usize].to_owned(),
             ConfigValueSyntax::SavePoints => SavePoints::unpack(value).to_string(),
+            ConfigValueSyntax::ShutdownOptions => ShutdownOnSignal::unpack(value).to_string(),
             ConfigValueSyntax::BufferLimit => ClassBufferLimit::unpack(value).to_string(),
             ConfigValueSyntax::Number(..)
             | ConfigValueSyntax::Seconds(_)
@@ -511,6 +525,7 @@ impl ConfigSetting {
                 .ok_or("bytes, such as 16384 or 1mb, below 4gb")?,
             ConfigValueSyntax::SavePoints => (text.parse::<SavePoints>()?.pack())
                 .ok_or("at most three pairs of numbers below 65536")?,
+            ConfigValueSyntax::ShutdownOptions => text.parse::<ShutdownOnSignal>()?.pack(),
             ConfigValueSyntax::BufferLimit => match ClassBufferLimit::parse_all(text)?[..] {
                 [one] => one
                     .pack()
@@ -536,6 +551,12 @@ impl ConfigSetting {
             return IF_EMPTY.0.to_owned();
         }
         self.parameter.format(self.bits())
+    }
+
+    /// Returns `false` if this is a value of `shutdown-on-sigterm` that the version lacks.
+    pub(crate) fn has_shutdown_options_of(self, behaviour: &crate::valkey::Behaviour) -> bool {
+        self.parameter != Parameter::ShutdownOnSigterm
+            || ShutdownOnSignal::unpack(self.bits()).exists_in(behaviour)
     }
 
     /// Returns whether this is `cluster-replica-no-failover if-empty`, which is new in 9.2.
@@ -618,7 +639,7 @@ mod tests {
 
     #[test]
     fn each_parameter_changes_something() {
-        let texts = "0,1,77,yes,no,swapdb,60 1,pubsub 0 0 0";
+        let texts = "0,1,77,yes,no,now,swapdb,60 1,pubsub 0 0 0";
         for parameter in Parameter::ALL {
             let changed = texts.split(',').any(|text| {
                 let mut config = Config::default();

@@ -6,3 +6,4 @@ pub(super) mod config;
 pub(super) mod config_values;
 pub(super) mod error;
 pub(super) mod message;
+pub(super) mod shutdown_options;

@@ -62,13 +62,19 @@ events! {
     Reset = "+reset-master",
     TiltBegins = "+tilt",
     TiltEnds = "-tilt",
-    /// The process is stopped. This and the following events are not in Sentinel's log.
+    /// The process is stopped. This and the next five events are not in Sentinel's log.
     Stopped = "is stopped",
     GoesOn = "goes on",
     Dies = "dies",
     StartsAgain = "is started again",
     HostDown = "goes silent with its machine",
     HostUp = "has its machine back",
+    /// `SENTINEL MONITOR`. This and the following events concern operator commands.
+    Monitor = "+monitor",
+    Removed = "-monitor",
+    Set = "+set",
+    RefusedDuplicate = "-ERR Duplicate master name",
+    RefusedNoSuchName = "-ERR No such master with that name",
 }
 
 hashed!(list SentinelEvent);
@@ -78,7 +84,10 @@ impl SentinelEvent {
     pub const fn is_refusal(self) -> bool {
         matches!(
             self,
-            SentinelEvent::RefusedInProgress | SentinelEvent::RefusedNoGoodReplica
+            SentinelEvent::RefusedInProgress
+                | SentinelEvent::RefusedNoGoodReplica
+                | SentinelEvent::RefusedDuplicate
+                | SentinelEvent::RefusedNoSuchName
         )
     }
 
@@ -95,12 +104,15 @@ impl SentinelEvent {
 
     /// Returns whether this is a change in the state of Sentinel's process or host.
     pub const fn is_process_event(self) -> bool {
-        self as u8 >= SentinelEvent::Stopped as u8
+        self as u8 >= SentinelEvent::Stopped as u8 && self as u8 <= SentinelEvent::HostUp as u8
     }
 
-    /// Returns the events that Sentinel logs and publishes.
+    /// Returns the events that Sentinel logs and publishes, except for `+monitor`, which a real
+    /// Sentinel also logs at every start.
     pub fn events() -> impl Iterator<Item = SentinelEvent> {
-        let logged = |event: &SentinelEvent| !event.is_refusal() && !event.is_process_event();
+        let logged = |event: &SentinelEvent| {
+            !event.is_refusal() && !event.is_process_event() && *event != SentinelEvent::Monitor
+        };
         SentinelEvent::ALL.iter().copied().filter(logged)
     }
 }

@@ -114,6 +114,7 @@ impl Server {
             backed_up,
             loading,
             shutdown,
+            shutdown_asap,
             unaccepted,
             held_stream,
             getack_pending,
@@ -167,6 +168,7 @@ impl Server {
         backed_up.clear();
         *loading = None;
         *shutdown = None;
+        *shutdown_asap = false;
         unaccepted.clear();
         held_stream.clear();
         *getack_pending = false;

@@ -230,6 +230,9 @@ impl Server {
                 self.config_rewrite(turn);
                 Reply::Ok
             }
+            Command::ConfigSet(setting) if !setting.has_shutdown_options_of(turn.behaviour) => {
+                Reply::Error(ErrorKind::Other)
+            }
             Command::ConfigSet(setting) => self.config_set(setting, turn),
             Command::ReadOnly | Command::ReadWrite => {
                 if !turn.behaviour.capa && self.cluster.is_none() {

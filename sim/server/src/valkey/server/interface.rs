@@ -40,6 +40,8 @@ pub enum Input {
     LinkClosed(PrimaryLinkId),
     /// An event on the cluster bus connections with another node.
     Bus(NodeId, BusInput),
+    /// The process receives `SIGTERM`.
+    Terminate,
 }
 
 /// An action that a server asks its driver to perform at the end of the turn.
@@ -115,7 +117,7 @@ impl EventLoopTurn<'_> {
         if self.behaviour.redis.cluster_hostnames {
             self.addresses.endpoint(node)
         } else {
-            AddressBook::of(node)
+            self.addresses.current(node)
         }
     }
 

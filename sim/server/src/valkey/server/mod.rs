@@ -124,6 +124,8 @@ pub struct Server {
     loading: Option<DatasetLoad>,
     /// A `SHUTDOWN` that is waiting for replicas.
     shutdown: Option<PendingShutdown>,
+    /// `shutdown_asap`: the next `serverCron` starts a shutdown.
+    shutdown_asap: bool,
     /// Cluster bus input that waits until the server has loaded its data.
     unaccepted: VecDeque<Input>,
     /// Replication stream entries that a pause of this node holds back, in order.
@@ -191,6 +193,7 @@ impl Server {
             backed_up: Vec::new(),
             loading: None,
             shutdown: None,
+            shutdown_asap: false,
             unaccepted: VecDeque::new(),
             held_stream: VecDeque::new(),
             getack_pending: false,
@@ -376,6 +379,7 @@ impl Server {
                 self.link_message(link, message, turn);
             }
             Input::LinkClosed(link) => self.link_lost(link, turn),
+            Input::Terminate => self.handle_sigterm(turn),
             Input::Bus(..) if self.loads_from_disk() => self.unaccepted.push_back(input),
             Input::Bus(peer, input) => {
                 self.handled += 1;

@@ -4,9 +4,9 @@
 use super::blocked::RoleChange;
 use super::{Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
-    Addr, AddressBook, Command, DualChannelReply, ErrorKind, FailoverEnd, FailoverState,
-    InjectedDefect, LinkState, Message, Offset, Promotion, ReplId, ReplOp, Reply, SnapshotId,
-    SnapshotReader, StreamEntry,
+    Addr, Command, DualChannelReply, ErrorKind, FailoverEnd, FailoverState, InjectedDefect,
+    LinkState, Message, Offset, Promotion, ReplId, ReplOp, Reply, SnapshotId, SnapshotReader,
+    StreamEntry,
 };
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
@@ -368,7 +368,8 @@ impl Server {
                     self.link.repl_state = ReplState::ReceiveAuth;
                     self.send_primary(Command::Auth, turn);
                 }
-                self.send_primary(Command::ReplConfAddress(AddressBook::of(self.node)), turn);
+                let own = turn.addresses.current(self.node);
+                self.send_primary(Command::ReplConfAddress(own), turn);
             }
             ReplState::ReceiveAuth => {
                 if matches!(reply, Reply::Error(_)) {

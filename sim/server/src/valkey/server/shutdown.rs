@@ -1,4 +1,4 @@
-//! `SHUTDOWN`: a clean exit after the replicas have caught up (`prepareForShutdown`,
+//! `SHUTDOWN` and `SIGTERM`: a clean exit after the replicas have caught up (`prepareForShutdown`,
 //! `isReadyToShutdown`, `finishShutdown`, 8.0.1, server.c:4236–4400; the same since 7.0).
 //!
 //! A shutdown ignores a failover in progress. 6.2 does not wait for replicas.
@@ -32,18 +32,35 @@ impl Server {
         how: Shutdown,
         turn: &mut EventLoopTurn<'_>,
     ) -> Option<Reply> {
-        let waits = turn.behaviour.redis.shutdown_waits;
-        if (how.failover && !has_failover(turn.behaviour.base)) || (how.now && !waits) {
+        if !how.exists_in(turn.behaviour) {
             return Some(Reply::Error(ErrorKind::Syntax));
         }
-        if let Some(shutdown) = &mut self.shutdown {
-            shutdown.clients.push((slot, tag));
+        if self.shutdown.is_none() && self.prepare_for_shutdown(how, turn) {
             return None;
         }
+        let Some(shutdown) = &mut self.shutdown else {
+            return Some(Reply::Error(ErrorKind::ShutdownFailed));
+        };
+        shutdown.clients.push((slot, tag));
+        None
+    }
+
+    /// `sigShutdownHandler` (9.1.2, server.c:6988) leaves the shutdown to `serverCron`. A loading
+    /// server exits without saving (`whileBlockedCron`, server.c:1779).
+    pub(super) fn handle_sigterm(&mut self, turn: &mut EventLoopTurn<'_>) {
+        if self.loading.is_some() {
+            self.finish_shutdown(Shutdown::default(), turn);
+        } else {
+            self.shutdown_asap = true;
+        }
+    }
+
+    /// `prepareForShutdown`. Returns `true` if the process exits, and `false` if it waits or refuses.
+    fn prepare_for_shutdown(&mut self, how: Shutdown, turn: &mut EventLoopTurn<'_>) -> bool {
+        let waits = turn.behaviour.redis.shutdown_waits;
         let limit = turn.config.shutdown_timeout;
         if how.now || !waits || limit.0 == 0 || self.is_ready_to_shut_down() {
-            self.finish_shutdown(how, turn);
-            return None;
+            return self.finish_shutdown(how, turn);
         }
         let lagging = ProcessEvent::WaitsToShutDown {
             replicas: self.lagging(),
@@ -57,9 +74,9 @@ impl Server {
         self.shutdown = Some(PendingShutdown {
             how,
             until: turn.now + limit,
-            clients: vec![(slot, tag)],
+            clients: Vec::new(),
         });
-        None
+        false
     }
 
     /// `SHUTDOWN ABORT` (`abortShutdown`, `cancelShutdown`)
@@ -67,8 +84,18 @@ impl Server {
         if !turn.behaviour.redis.shutdown_waits {
             return Reply::Error(ErrorKind::Syntax);
         }
-        let Some(shutdown) = self.shutdown.take() else {
+        if self.shutdown.is_none() && !self.shutdown_asap {
             return Reply::Error(ErrorKind::NoShutdown);
+        }
+        self.cancel_shutdown(turn);
+        Reply::Ok
+    }
+
+    /// `cancelShutdown`
+    fn cancel_shutdown(&mut self, turn: &mut EventLoopTurn<'_>) {
+        self.shutdown_asap = false;
+        let Some(shutdown) = self.shutdown.take() else {
+            return;
         };
         for (slot, tag) in shutdown.clients {
             if self.clients[slot.0 as usize].is_open() {
@@ -76,7 +103,6 @@ impl Server {
             }
         }
         self.unpause(PausePurpose::DuringShutdown, turn);
-        Reply::Ok
     }
 
     /// The part of `disconnectAllBlockedClients` (8.0.1, blocked.c:279) for the clients that wait
@@ -102,17 +128,20 @@ impl Server {
     }
 
     /// The shutdown check in `serverCron`: exits once the replicas have caught up or the timeout
-    /// has expired. Returns whether the process exits.
+    /// has expired, and starts the shutdown after `SIGTERM` (9.1.2, server.c:1541). Returns whether the process exits.
     pub(super) fn shutdown_cron(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let Some(shutdown) = &self.shutdown else {
-            return false;
+            if !self.shutdown_asap {
+                return false;
+            }
+            // A version that lacks the value would not have started with it.
+            let configured =
+                Some(turn.config.shutdown_on_sigterm).filter(|it| it.exists_in(turn.behaviour));
+            return self.prepare_for_shutdown(configured.unwrap_or_default().options(), turn);
         };
-        let ends = shutdown.until <= turn.now || self.is_ready_to_shut_down();
-        if ends {
-            let how = shutdown.how;
-            self.finish_shutdown(how, turn);
-        }
-        ends
+        let how = shutdown.how;
+        (shutdown.until <= turn.now || self.is_ready_to_shut_down())
+            && self.finish_shutdown(how, turn)
     }
 
     /// Returns the number of replicas that have not acknowledged the current offset.
@@ -126,36 +155,42 @@ impl Server {
     }
 
     /// `finishShutdown` saves the data if there are save points, unless they are still loading.
-    fn finish_shutdown(&mut self, how: Shutdown, turn: &mut EventLoopTurn<'_>) {
+    /// Returns `false` if `SAFE` keeps a voting primary running (9.1.2, server.c:4834).
+    fn finish_shutdown(&mut self, how: Shutdown, turn: &mut EventLoopTurn<'_>) -> bool {
+        let votes = self.primary.is_none() && self.claim().is_some_and(|claim| claim.slots > 0);
+        if how.safe && !how.force && votes {
+            self.cancel_shutdown(turn);
+            return false;
+        }
         let ends = ProcessEvent::ShutsDown {
             lagging: self.lagging(),
         };
         turn.effects.push(Effect::Note(ServerEvent::Process(ends)));
         if how.failover {
-            self.hand_over_on_shutdown();
+            self.hand_over_on_shutdown(turn);
         }
-        if !how.nosave && self.loading.is_none() && saves(turn.config) {
+        if !how.nosave && self.loading.is_none() && (how.save || saves(turn.config)) {
             self.save();
         }
         self.suspend_append_only_file(turn.config);
         // `flushReplicasOutputBuffers`
         self.flush_replicas(turn);
         turn.effects.push(Effect::Exit);
+        true
     }
 
     /// Tells the last caught-up replica to take over, through the replication stream (9.0, PR
     /// 2292). Valkey skips this if any replica is older than 9.0. Here it is sent, and such a
     /// replica ignores it.
-    fn hand_over_on_shutdown(&mut self) {
+    fn hand_over_on_shutdown(&mut self, turn: &EventLoopTurn<'_>) {
         if self.cluster.is_none() || self.primary.is_some() {
             return;
         }
         let fit = |replica: &&Replica| replica.is_online() && replica.acked == self.offset;
         let best = self.replicas.iter().rev().find(fit);
         let address = best.and_then(|replica| replica.address);
-        if let Some(address) = address {
-            // Nodes come first in the address book, in their order.
-            self.propagate(ReplOp::TakeOver(NodeId(address.0)));
+        if let Some(node) = address.and_then(|address| turn.addresses.node(address)) {
+            self.propagate(ReplOp::TakeOver(node));
         }
     }
 

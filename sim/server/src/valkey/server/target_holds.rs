@@ -14,7 +14,7 @@
 
 use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PauseEffect;
-use crate::valkey::{Addr, AddressBook, FailoverState, FailoverTarget, ReplOp};
+use crate::valkey::{Addr, FailoverState, FailoverTarget, ReplOp};
 
 /// A replica's treatment of clients that it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -52,7 +52,7 @@ impl Server {
         target: Addr,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        if target == AddressBook::of(self.node) {
+        if turn.addresses.node(target) == Some(self.node) {
             match turn.behaviour.failover_target {
                 FailoverTarget::Redirects => {}
                 FailoverTarget::Holds => {

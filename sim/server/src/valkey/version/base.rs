@@ -44,6 +44,8 @@ pub enum BaseVersion {
     Redis8_8,
 }
 
+rebound_engine::hashed!(list BaseVersion::VARIANTS);
+
 impl Ord for BaseVersion {
     fn cmp(&self, other: &BaseVersion) -> Ordering {
         let key = |base: BaseVersion| (base.is_valkey_after_fork(), base as u8);

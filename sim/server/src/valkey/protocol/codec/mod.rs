@@ -447,18 +447,19 @@ fn client_kill(filter: &str, kind: &str, rest: &[&str]) -> Result<Command, Strin
 }
 
 fn shutdown(arguments: &[&str]) -> Result<Command, String> {
+    if arguments.iter().any(|word| is(word, "ABORT")) {
+        return Err("SHUTDOWN ABORT takes nothing else".to_owned());
+    }
     let mut options = Shutdown::default();
     for word in arguments {
-        match &*word.to_ascii_uppercase() {
-            "NOSAVE" => options.nosave = true,
-            "NOW" => options.now = true,
-            "FAILOVER" => options.failover = true,
-            "ABORT" => return Err("SHUTDOWN ABORT takes nothing else".to_owned()),
-            _ => {
-                let hint = hint("the options", word, &["NOSAVE", "NOW", "FAILOVER", "ABORT"]);
-                return Err(format!("SHUTDOWN {} is not supported{hint}", quoted(word)));
-            }
+        if !options.set(word) {
+            let known = [&Shutdown::OPTIONS[..], &["ABORT"]].concat();
+            let hint = hint("the options", word, &known);
+            return Err(format!("SHUTDOWN {} is not supported{hint}", quoted(word)));
         }
+    }
+    if options.save && options.nosave {
+        return Err("SHUTDOWN with SAVE and NOSAVE: expected one of them".to_owned());
     }
     Ok(Command::Shutdown(options))
 }
@@ -703,11 +704,7 @@ pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result
         Command::ReplicaOf(primary) => out(&[name, primary.map_or(Keywords("NO ONE"), Address)]),
         Command::Shutdown(options) => {
             out(&[name]);
-            let words = ["NOSAVE", "NOW", "FAILOVER"].into_iter();
-            let flags = words.zip([options.nosave, options.now, options.failover]);
-            flags
-                .filter(|(_, set)| *set)
-                .for_each(|(word, _)| out(&[Keywords(word)]));
+            options.words().for_each(|word| out(&[Keywords(word)]));
         }
         Command::ClusterFailover(mode) => match FAILOVER_MODES.iter().find(|row| row.1 == mode) {
             Some((word, _)) => out(&[name, Keywords(word)]),

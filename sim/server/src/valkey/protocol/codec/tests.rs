@@ -115,6 +115,9 @@ fn other_commands_are_parsed() {
                 nosave: true,
                 now: true,
                 failover: false,
+                save: false,
+                force: false,
+                safe: false,
             }),
         ),
         ("SHUTDOWN abort", Command::ShutdownAbort),
@@ -210,6 +213,9 @@ fn commands_are_encoded_for_real_servers() {
         nosave: true,
         now: true,
         failover: false,
+        save: false,
+        force: false,
+        safe: false,
     };
     assert_eq!(encoded(Command::Shutdown(at_once)), "SHUTDOWN NOSAVE NOW");
     let pop = |timeout_ms| Command::BlPop {

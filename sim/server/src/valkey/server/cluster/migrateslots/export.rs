@@ -226,6 +226,7 @@ impl Server {
                 Input::LinkMessage(_, message) => server.process_target_message(job, message, turn),
                 Input::LinkFailed(..)
                 | Input::LinkClosed(_)
+                | Input::Terminate
                 | Input::Request(..)
                 | Input::Closed(..)
                 | Input::Bus(..) => {

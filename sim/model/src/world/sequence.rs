@@ -1,0 +1,156 @@
+//! Steps that follow one another, and the states that they wait for.
+//!
+//! A waiting step polls, as a readiness probe does. The states are derived from trace events, so
+//! they mean the same for modelled and real servers.
+
+use super::{ActiveRun, ScheduledEvent, Scheduler};
+use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::{AwaitedState, StepTiming, StepWait};
+use rebound_server::sentinel::InstanceId;
+use rebound_server::valkey::{
+    ClusterEvent, ClusterHealth, LinkState, NodeId, ProcessEvent, Role, ServerEvent,
+};
+
+const PROBE_PERIOD: Duration = Duration::millis(10);
+
+/// The facts that a node has reported, beyond its role.
+pub(super) struct NodeReadiness {
+    /// `true` once the process has reported its role, unless it is loading.
+    is_loaded: bool,
+    link_is_up: bool,
+    health: ClusterHealth,
+    /// The primary with which its shard was formed.
+    shard: NodeId,
+}
+
+impl NodeReadiness {
+    pub(super) fn new(shard: NodeId) -> NodeReadiness {
+        NodeReadiness {
+            is_loaded: false,
+            link_is_up: false,
+            health: ClusterHealth::Ok,
+            shard,
+        }
+    }
+
+    pub(super) fn forget_process(&mut self) {
+        *self = NodeReadiness::new(self.shard);
+    }
+
+    #[inline]
+    pub(super) fn observe(&mut self, event: &ServerEvent) {
+        if let ServerEvent::Role { link, .. } = *event {
+            (self.is_loaded, self.link_is_up) = (true, link == LinkState::Up);
+        } else if let ServerEvent::Process(ProcessEvent::Loads { .. }) = *event {
+            self.is_loaded = false;
+        } else if let ServerEvent::Cluster(ClusterEvent::State { state }) = *event {
+            self.health = state;
+        } else if let ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by }) = *event {
+            self.shard = formed_by;
+        }
+    }
+}
+
+impl ActiveRun<'_> {
+    /// Schedules the step at `item`, if there is one and it follows its predecessor.
+    pub(super) fn follow_with(&mut self, item: u16, sched: &mut Scheduler) {
+        if let Some(step) = self.state.plan.timeline.get(usize::from(item))
+            && let StepTiming::Then(_) = step.occasion
+        {
+            sched.schedule(sched.now() + step.after, ScheduledEvent::Probe(item).into());
+        }
+    }
+
+    /// Runs a step if its state holds. Otherwise checks again later, or gives up.
+    #[cold]
+    pub(super) fn probe(&mut self, item: u16, sched: &mut Scheduler) {
+        let (now, step) = (sched.now(), &self.state.plan.timeline[usize::from(item)]);
+        let (StepTiming::Then(Some(wait)), may_fail) = (step.occasion, step.may_fail) else {
+            return self.timeline_item(item, sched);
+        };
+        let probing = &mut self.state.probing;
+        let earlier = probing.iter().position(|(other, _)| *other == item);
+        let since = earlier.map_or(now, |index| probing.remove(index).1);
+        let deadline = wait.within.map_or(Time::NEVER, |within| since + within);
+        if self.holds(wait, now) {
+            self.timeline_item(item, sched);
+        } else if now < deadline {
+            self.state.probing.push((item, since));
+            sched.schedule(
+                deadline.min(now + PROBE_PERIOD),
+                ScheduledEvent::Probe(item).into(),
+            );
+        } else {
+            (self.state.recorder.steps).give_up(usize::from(item), since, now);
+            if may_fail {
+                self.follow_with(item + 1, sched);
+            }
+        }
+    }
+
+    fn holds(&self, wait: StepWait, now: Time) -> bool {
+        let wants_stopped = wait.state == AwaitedState::Stopped;
+        match wait.process {
+            None => self.is_cluster_healthy(now),
+            Some(InstanceId::Sentinel(id)) => {
+                let sentinel = &self.state.sentinels[usize::from(id.0)];
+                let host = self.state.plan.sentinel_host(id);
+                match sentinel.generation() {
+                    None => wants_stopped,
+                    Some(_) => {
+                        !wants_stopped
+                            && !sentinel.is_stopped()
+                            && self.state.net.listening()[host.0 as usize]
+                    }
+                }
+            }
+            Some(InstanceId::Node(id)) => {
+                let node = &self.state.nodes[usize::from(id.0)];
+                let Some(role) = self.ready_role(id) else {
+                    return wants_stopped && !node.has_process(now);
+                };
+                let in_role = match role {
+                    Role::Primary => AwaitedState::Primary,
+                    Role::Replica => AwaitedState::Replica,
+                };
+                let is_in_sync = role == Role::Primary || node.readiness.link_is_up;
+                [AwaitedState::Ready, in_role].contains(&wait.state)
+                    || (wait.state == AwaitedState::InSync && is_in_sync)
+            }
+        }
+    }
+
+    /// Returns the role of a node that answers `PING` with `PONG`.
+    fn ready_role(&self, id: NodeId) -> Option<Role> {
+        let node = &self.state.nodes[usize::from(id.0)];
+        let serves = |role: &Role| {
+            *role == Role::Primary
+                || node.readiness.link_is_up
+                || node.config.replica_serve_stale_data
+        };
+        (node.role.filter(serves))
+            .filter(|_| node.alive && node.stopped == 0 && node.readiness.is_loaded)
+    }
+
+    fn is_cluster_healthy(&self, now: Time) -> bool {
+        let Some(cluster) = &self.state.plan.cluster else {
+            return false;
+        };
+        let nodes = || (0..).map(NodeId).zip(&self.state.nodes);
+        let has_primary = |shard| {
+            nodes().any(|(id, node)| {
+                node.readiness.shard == shard && self.ready_role(id) == Some(Role::Primary)
+            })
+        };
+        // A shard that has lost all its slots has no members, since they follow the slots.
+        let exists = |shard| nodes().any(|(_, node)| node.readiness.shard == shard);
+        nodes()
+            .filter(|(id, _)| !cluster.is_alone(*id))
+            .all(|(id, node)| {
+                let is_ok =
+                    self.ready_role(id).is_some() && node.readiness.health == ClusterHealth::Ok;
+                let formed_shard = !cluster.slots[usize::from(id.0)].is_empty() && exists(id);
+                (is_ok || !node.has_process(now)) && (!formed_shard || has_primary(id))
+            })
+    }
+}

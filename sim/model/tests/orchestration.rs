@@ -1,0 +1,183 @@
+//! Sequences, `SIGTERM`, and restarts with another version or at another address.
+
+use std::sync::Arc;
+
+use rebound_net::{ConnectFailure, TcpEvent};
+use rebound_sim::ScenarioRunner;
+use rebound_sim::results::{StepOutcome, StepReport};
+use rebound_sim::scenario;
+use rebound_sim::trace::{Event, FaultKind, Record};
+use serde_json::{Value, json};
+
+/// Runs a primary `a` and its replica `b` for 20 s. `fields` replace those of the scenario.
+fn run(fields: Value) -> (Vec<StepReport>, Vec<Record>) {
+    let mut file = json!({
+        "name": "orchestration",
+        "behaviour": "8.1",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "phases": {"faults_until": "20s", "load_until": "20s"},
+    });
+    for (key, value) in fields.as_object().unwrap() {
+        file[key] = value.clone();
+    }
+    let plan =
+        scenario::parse(&file.to_string(), "test.json").unwrap_or_else(|error| panic!("{error}"));
+    let behaviour = plan.behaviour;
+    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
+    let (mut first, mut second) = (Vec::new(), Vec::new());
+    let report = runner.run(1, &mut first);
+    runner.run(1, &mut second);
+    assert!(
+        first == second,
+        "a version, an address or a setting survived the run"
+    );
+    (report.steps, first)
+}
+
+fn outcomes(fields: Value) -> Vec<StepOutcome> {
+    run(fields).0.iter().map(|step| step.outcome).collect()
+}
+
+fn wait(node: &str, state: &str, within: &str) -> Value {
+    json!({"then": true, "wait_for": {"node": node, "is": state, "within": within}})
+}
+
+/// Returns the steps that crash `node` and restart it with the fields of `restart`.
+fn replace(node: &str, mut restart: Value) -> Vec<Value> {
+    restart["node"] = json!(node);
+    vec![
+        json!({"at": "1s", "do": {"crash": {"node": node}}}),
+        json!({"then": true, "do": {"restart": restart}}),
+        wait(node, "ready", "1s"),
+    ]
+}
+
+fn command(node: &str, run: &[&str]) -> Value {
+    json!({"then": true, "do": {"command": {"node": node, "run": run}}})
+}
+
+#[test]
+fn a_wait_that_expires_stops_the_sequence() {
+    let (steps, _) = run(
+        json!({"timeline": [wait("b", "in-sync", "1s"), wait("b", "primary", "1s"), wait("a", "ready", "1s")]}),
+    );
+    let found: Vec<StepOutcome> = steps.iter().map(|step| step.outcome).collect();
+    assert_eq!(
+        found,
+        [
+            StepOutcome::Applied,
+            StepOutcome::NeverTriggered,
+            StepOutcome::NotReached
+        ]
+    );
+    assert!(
+        steps[1]
+            .reason
+            .as_ref()
+            .unwrap()
+            .contains("b was not primary")
+    );
+}
+
+#[test]
+fn a_node_is_not_ready_while_it_loads() {
+    let timeline = replace("b", json!({}));
+    let slow = outcomes(json!({"timeline": timeline, "config": {"dataset-load": "2s"}}));
+    assert_eq!(slow[2], StepOutcome::NeverTriggered);
+    assert_eq!(
+        outcomes(json!({"timeline": timeline}))[2],
+        StepOutcome::Applied
+    );
+}
+
+#[test]
+fn a_restart_changes_the_version() {
+    for (version, outcome) in [
+        ("8.1", StepOutcome::Rejected),
+        ("9.1", StepOutcome::Applied),
+    ] {
+        let mut timeline = replace("b", json!({"behaviour": version}));
+        timeline.push(command("b", &["CONFIG SET shutdown-on-sigterm safe"]));
+        assert_eq!(
+            outcomes(json!({"timeline": timeline}))[3],
+            outcome,
+            "{version}"
+        );
+    }
+}
+
+#[test]
+fn the_old_address_refuses_or_is_silent_and_the_new_one_works() {
+    for (old_address, refuses) in [("refuses", true), ("silent", false)] {
+        let mut timeline = replace("a", json!({"address": "a2", "old_address": old_address}));
+        let mut repoint = command("b", &["REPLICAOF a2 6379"]);
+        repoint["after"] = json!("4s");
+        timeline.extend([
+            repoint,
+            json!({"then": true, "after": "1s"}),
+            wait("b", "in-sync", "10s"),
+        ]);
+        let (steps, trace) = run(json!({"timeline": timeline}));
+        assert!(
+            steps
+                .iter()
+                .all(|step| step.outcome == StepOutcome::Applied)
+        );
+        let mut late = trace
+            .iter()
+            .filter(|record| record.at.nanos() > 2_000_000_000);
+        let refused = late.any(|record| {
+            matches!(
+                record.event,
+                Event::Net(TcpEvent::ConnectFailed {
+                    why: ConnectFailure::Refused,
+                    ..
+                })
+            )
+        });
+        assert_eq!(refused, refuses);
+    }
+}
+
+#[test]
+fn sigkill_ends_a_shutdown_that_outlasts_the_grace_period() {
+    for (options, end) in [("default", FaultKind::Crash), ("now", FaultKind::Shutdown)] {
+        let (_, trace) = run(json!({
+            "config": {"shutdown-on-sigterm": options},
+            "timeline": [
+                {"at": "1s", "do": {"pause": {"node": "b", "lasts": "10s"}}},
+                command("a", &["SET 1 1"]),
+                {"then": true, "do": {"terminate": {"node": "a", "grace": "2s"}}},
+            ],
+        }));
+        let ends = |record: &Record| matches!(record.event, Event::Fault { kind: FaultKind::Crash, of, .. } if of == end);
+        assert!(trace.iter().any(ends), "{options}");
+    }
+}
+
+#[test]
+fn sentinel_monitors_one_primary_under_its_name() {
+    let on_sentinel = |text| command("sentinel/0", &[text]);
+    let found = outcomes(json!({
+        "sentinel": {"count": 1, "service": "cache"},
+        "timeline": [
+            on_sentinel("SENTINEL MONITOR cache a 6379 1"),
+            on_sentinel("SENTINEL REMOVE cache"),
+            {"then": true, "after": "1s"},
+            on_sentinel("SENTINEL SET cache quorum 1"),
+            on_sentinel("SENTINEL MONITOR cache a 6379 1"),
+            on_sentinel("SENTINEL SET cache down-after-milliseconds 1000 parallel-syncs 2"),
+            {"then": true, "after": "2s", "do": {"crash": {"node": "a"}}},
+            wait("b", "primary", "5s"),
+        ],
+    }));
+    let rejected = |index| index == 0 || index == 3;
+    for (index, outcome) in found.into_iter().enumerate() {
+        let expected = if rejected(index) {
+            StepOutcome::Rejected
+        } else {
+            StepOutcome::Applied
+        };
+        assert_eq!(outcome, expected, "step {index}");
+    }
+}

@@ -1,0 +1,202 @@
+//! Validation of waits, terminations, and restarts that change a version or an address.
+
+use super::names::{self, NameTable};
+use super::process::ProcessTarget;
+use super::{FieldError, Result, check, nodes};
+use crate::scenario::format::{ActionSpec, RunPhasesSection, ScenarioFile, WaitSpec};
+use crate::scenario::lifecycle::{
+    AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddress,
+};
+use crate::scenario::plan::{SentinelTarget, TimelineAction};
+use crate::scenario::string_or_object::BehaviourName;
+use rebound_engine::Duration;
+use rebound_server::sentinel::InstanceId;
+use rebound_server::text::quoted;
+use rebound_server::valkey::{Addr, AddressBook, NodeId, split_host_and_port};
+
+/// Kubernetes' default `terminationGracePeriodSeconds`.
+const DEFAULT_GRACE: Duration = Duration::secs(30);
+
+/// Returns the scenario's phases. If it sets neither end and has a step after the default end of
+/// the load, faults end 30 s after the last step, and the load another 30 s later.
+pub(super) fn phases(scenario: &ScenarioFile) -> RunPhasesSection {
+    let mut phases = scenario.phases.clone();
+    let times = scenario.timeline.iter().filter_map(|step| step.at);
+    let last = times
+        .max()
+        .filter(|last| (Duration::secs(8)..super::LONGEST_RUN).contains(last));
+    if let (None, None, Some(last)) = (phases.faults_until, phases.load_until, last) {
+        phases.faults_until = Some(last + Duration::secs(30));
+        phases.load_until = Some(last + Duration::secs(60));
+    }
+    phases
+}
+
+/// Resolves the name of a node or of one particular Sentinel.
+fn instance(path: String, name: &str, names: &NameTable<'_>) -> Result<InstanceId> {
+    match ProcessTarget::named(path.clone(), name, names)? {
+        ProcessTarget::Node(node) => Ok(InstanceId::Node(node)),
+        ProcessTarget::Sentinel(SentinelTarget::This(sentinel)) => {
+            Ok(InstanceId::Sentinel(sentinel))
+        }
+        ProcessTarget::Sentinel(SentinelTarget::Leader) => {
+            bail!(
+                path,
+                "the leader is not supported here: expected one Sentinel, such as \"sentinel/0\""
+            )
+        }
+    }
+}
+
+/// Adds the addresses to which nodes move, so that any command can name them.
+pub(super) fn reserve_addresses(
+    scenario: &ScenarioFile,
+    names: &NameTable<'_>,
+    addresses: &mut AddressBook,
+) -> Result<()> {
+    let steps = (scenario.timeline.iter().enumerate())
+        .filter_map(|(index, step)| Some((format!("timeline[{index}]"), step.action.as_ref()?)));
+    let faults = (scenario.faults.may.iter().enumerate())
+        .map(|(index, fault)| (format!("faults.may[{index}]"), &fault.action));
+    for (path, action) in steps.chain(faults) {
+        if let ActionSpec::Restart {
+            node,
+            address: Some(address),
+            ..
+        } = action
+        {
+            let node = names.node(format!("{path}.do.restart.node"), node)?;
+            reserve(
+                &format!("{path}.do.restart.address"),
+                node,
+                address,
+                names,
+                addresses,
+            )?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the address that `text` stands for, and reserves it for `node`.
+fn reserve(
+    path: &str,
+    node: NodeId,
+    text: &str,
+    names: &NameTable<'_>,
+    addresses: &mut AddressBook,
+) -> Result<Addr> {
+    check::identifier(path, text)?;
+    let (found, port) = (quoted(text), addresses.entry(AddressBook::of(node)).port);
+    let host = split_host_and_port(text).filter(|(_, own)| own.is_none_or(|own| own == port));
+    let Some((host, _)) = host else {
+        bail!(
+            path,
+            "found {found}, expected HOST or HOST:{port}, since a node keeps its port"
+        );
+    };
+    let addr = (addresses.intern(host, port)).map_err(|why| FieldError::new(path, why))?;
+    let is_taken = match addresses.node(addr) {
+        Some(owner) => owner != node,
+        None => addr < names.first_free_address(),
+    };
+    if is_taken {
+        bail!(
+            path,
+            "{found} belongs to another node or to a name: expected an unused address"
+        );
+    }
+    addresses.reserve(addr, node);
+    Ok(addr)
+}
+
+/// Resolves a restart that names a behaviour or an address.
+pub(super) fn restart_with(
+    path: &str,
+    name: &str,
+    behaviour: Option<&BehaviourName>,
+    (address, old_address): (Option<&str>, Option<VacatedAddress>),
+    names: &NameTable<'_>,
+    addresses: &mut AddressBook,
+) -> Result<TimelineAction> {
+    let at = |field: &str| format!("{path}.{field}");
+    let process = instance(at("node"), name, names)?;
+    let version = behaviour.map(|name| -> Result<RestartVersion> {
+        let behaviour = match process {
+            InstanceId::Node(_) => nodes::node_behaviour(at("behaviour"), name)?,
+            InstanceId::Sentinel(_) => names::behaviour(at("behaviour"), name)?,
+        };
+        Ok(RestartVersion {
+            name: name.0.clone(),
+            behaviour,
+        })
+    });
+    let address = match (address, old_address) {
+        (Some(text), old) => {
+            let node = names.node(at("node"), name)?;
+            Some((
+                reserve(&at("address"), node, text, names, addresses)?,
+                old.unwrap_or_default(),
+            ))
+        }
+        (None, Some(_)) => bail!(
+            at("old_address"),
+            "the address does not change: expected \"address\" as well"
+        ),
+        (None, None) => None,
+    };
+    let version = version.transpose()?;
+    Ok(TimelineAction::RestartWith(
+        process,
+        RestartChanges { version, address },
+    ))
+}
+
+pub(super) fn terminate(
+    path: &str,
+    name: &str,
+    grace: Option<Duration>,
+    names: &NameTable<'_>,
+) -> Result<TimelineAction> {
+    let process = instance(format!("{path}.node"), name, names)?;
+    let grace = grace.unwrap_or(DEFAULT_GRACE);
+    check::not_longer_than_a_run(format!("{path}.grace"), grace)?;
+    Ok(TimelineAction::Terminate(process, grace))
+}
+
+pub(super) fn wait(path: &str, written: &WaitSpec, names: &NameTable<'_>) -> Result<StepWait> {
+    let (at, state) = (|field: &str| format!("{path}.{field}"), written.is);
+    let process = match (&written.node, state == AwaitedState::ClusterHealthy) {
+        (None, true) if names.is_cluster() => None,
+        (None, true) => bail!(
+            at("is"),
+            "standalone servers have no cluster state: expected \"in-sync\" and a \"node\""
+        ),
+        (Some(_), true) => bail!(
+            at("node"),
+            "\"cluster-healthy\" concerns all nodes: expected no \"node\""
+        ),
+        (None, false) => bail!(
+            path,
+            "missing field \"node\": expected the node that must be {}",
+            state.name()
+        ),
+        (Some(name), false) => Some(instance(at("node"), name, names)?),
+    };
+    let suits_sentinel = matches!(state, AwaitedState::Ready | AwaitedState::Stopped);
+    if matches!(process, Some(InstanceId::Sentinel(_))) && !suits_sentinel {
+        bail!(
+            at("is"),
+            "a Sentinel is never {}: expected \"ready\" or \"stopped\"",
+            state.name()
+        );
+    }
+    if let Some(within) = written.within {
+        check::not_longer_than_a_run(at("within"), within)?;
+    }
+    Ok(StepWait {
+        process,
+        state,
+        within: written.within,
+    })
+}
