@@ -71,7 +71,9 @@ impl EventKind {
             ServerEvent::Role { .. } | ServerEvent::Failover { .. } | ServerEvent::Cluster(_) => {
                 EventKind::Nodes
             }
-            ServerEvent::Process(ProcessEvent::SnapshotRejected { .. }) => EventKind::Nodes,
+            ServerEvent::Process(
+                ProcessEvent::SnapshotRejected { .. } | ProcessEvent::Moves { .. },
+            ) => EventKind::Nodes,
             ServerEvent::Repeated { .. } => EventKind::Repeated,
             ServerEvent::Published { .. } => EventKind::PubSub,
             ServerEvent::Operator { .. } => EventKind::Control,

@@ -133,6 +133,7 @@ fn sentinel_action(note: SentinelEvent, node: &str) -> String {
         }
         SentinelEvent::ConvertToReplica => format!("turned {node} into a replica"),
         SentinelEvent::Reset => "was reset and forgot the replicas".to_owned(),
+        SentinelEvent::Removed => format!("stopped monitoring {node}"),
         _ => format!("logged an event about {node}"),
     }
 }
