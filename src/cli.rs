@@ -8,8 +8,9 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use rebound_sim::scenario::escape;
 
 use crate::commands::{
-    behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, man,
-    merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep, tui,
+    behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, init,
+    man, merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep,
+    tui,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{
@@ -38,6 +39,8 @@ pub struct Cli {
 /// A subcommand with its arguments.
 #[derive(Subcommand)]
 pub enum CliCommand {
+    /// Write a scenario from your configuration files and a drill
+    Init(init::Arguments),
     /// Run a scenario once and explain its findings
     Run(run::Arguments),
     /// Run a scenario over a range of seeds

@@ -4,7 +4,10 @@ use crate::render::text::table::{AlignedTable, TextAlign};
 use clap::{Arg, Command};
 
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Run scenarios", &["run", "sweep", "compare", "scenarios"]),
+    (
+        "Run scenarios",
+        &["init", "run", "sweep", "compare", "scenarios"],
+    ),
     (
         "Investigate a finding",
         &["replay", "report", "tui", "shrink", "cause", "bisect"],
@@ -19,6 +22,9 @@ const GROUPS: &[(&str, &[&str])] = &[
 
 /// Each example starts with the command that it belongs to.
 const EXAMPLES: &[&str] = &[
+    "init valkey.conf sentinel.conf --client lettuce --from 8.1 --to 9.1 --out upgrade.json",
+    "init nodes.conf --client go-redis --drill host-loss --out host-loss.json",
+    "init --mode cluster > starter.json",
     "run handover-slow",
     "run my-scenario.json --behaviour 9.1 --seed 7",
     "run clean-failover --set repl-timeout=10 --set command_timeout=500ms",
@@ -59,12 +65,15 @@ fn applies(option: &str, command: &str) -> bool {
     match option {
         "format" => !prints_a_file && command != "tui",
         "quiet" => !is_a_listing && command != "tui",
-        "verbose" => matches!(command, "run" | "sweep" | "compare" | "merge" | "serve"),
+        "verbose" => matches!(
+            command,
+            "init" | "run" | "sweep" | "compare" | "merge" | "serve"
+        ),
         "git_bisect" => matches!(
             command,
             "run" | "sweep" | "check" | "explore" | "conform" | "serve" | "check-history"
         ),
-        "color" => !prints_a_file && !matches!(command, "report" | "shrink" | "cause"),
+        "color" => !prints_a_file && !matches!(command, "init" | "report" | "shrink" | "cause"),
         _ => true,
     }
 }

@@ -55,6 +55,7 @@ fn main() -> ExitCode {
 
 fn dispatch(command: CliCommand, out: &mut Output) -> Result<Exit, Failure> {
     match command {
+        CliCommand::Init(arguments) => commands::init::run(&arguments, out),
         CliCommand::Run(arguments) => commands::run::run(&arguments, out),
         CliCommand::Sweep(arguments) => commands::sweep::run(&arguments, out),
         CliCommand::Replay(arguments) => commands::replay::run(&arguments, out),

@@ -11,7 +11,7 @@ mod run;
 mod seeds;
 mod servers;
 pub mod session;
-mod stdin;
+pub mod stdin;
 pub mod stored;
 mod window;
 

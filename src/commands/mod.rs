@@ -9,6 +9,7 @@ pub mod compare;
 pub mod completions;
 pub mod conform;
 pub mod explore;
+pub mod init;
 pub mod man;
 pub mod merge;
 pub mod mutate;

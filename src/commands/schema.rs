@@ -14,6 +14,7 @@ use schemars::schema_for;
 use crate::commands::behaviours::BehaviourList;
 use crate::commands::check_history::HistoriesReport;
 use crate::commands::conform::{ConformList, ConformReport};
+use crate::commands::init::InitReport;
 use crate::commands::policies::PolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::serve::ServeReport;
@@ -79,6 +80,8 @@ enum SchemaName {
     Addresses,
     /// The file of `serve --record`
     Session,
+    /// The output of `init --format json`
+    Init,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
@@ -107,6 +110,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),
         SchemaName::Addresses => out.json(&schema_for!(ServerAddresses)),
         SchemaName::Session => out.json(&schema_for!(SessionFile)),
+        SchemaName::Init => out.json(&schema_for!(InitReport)),
     }?;
     Ok(Exit::Clean)
 }

@@ -13,6 +13,7 @@ mod file_system;
 mod formats;
 mod histories;
 mod hostile;
+mod init;
 mod inputs;
 mod library;
 mod listed;

@@ -30,6 +30,7 @@ pages! {
     check_a_history: "docs/how-to/check-a-history.md",
     compare_remedies: "docs/how-to/compare-remedies.md",
     investigate_a_finding: "docs/how-to/investigate-a-finding.md",
+    rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
     write_a_scenario: "docs/how-to/write-a-scenario.md",
 }

@@ -8,7 +8,7 @@ use super::candidate::{ShrinkCandidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
-const ORDER: [&str; 14] = [
+const ORDER: [&str; 15] = [
     "name",
     "description",
     "source",
@@ -17,6 +17,7 @@ const ORDER: [&str; 14] = [
     "names",
     "cluster",
     "config",
+    "server_config",
     "network",
     "clients",
     "sentinel",
@@ -153,7 +154,7 @@ pub fn text(scenario: &Value) -> String {
                 let items = items.iter().map(|item| format!("    {}", line(item)));
                 format!("[\n{}\n  ]", items.collect::<Vec<_>>().join(",\n"))
             }
-            (_, Some(members)) if name == "choices" && members.len() > 1 => {
+            (_, Some(members)) if is_long(name, members.len()) => {
                 let members = members.iter();
                 let members = members.map(|(name, value)| format!("    {}: {value}", json!(name)));
                 format!("{{\n{}\n  }}", members.collect::<Vec<_>>().join(",\n"))
@@ -163,6 +164,15 @@ pub fn text(scenario: &Value) -> String {
         format!("  {}: {value}", json!(name))
     });
     format!("{{\n{}\n}}\n", lines.collect::<Vec<_>>().join(",\n"))
+}
+
+/// Returns whether the object in this field gets a line for each member.
+fn is_long(field: &str, members: usize) -> bool {
+    match field {
+        "choices" => members > 1,
+        "config" | "server_config" => members > 3,
+        _ => false,
+    }
 }
 
 /// Formats a value on one line, with identifying members first.
@@ -187,4 +197,4 @@ fn line(value: &Value) -> String {
 }
 
 /// The members that come first in an object.
-const FIRST: [&str; 5] = ["name", "at", "when", "node", "from"];
+const FIRST: [&str; 7] = ["name", "at", "when", "then", "wait_for", "node", "from"];

@@ -37,6 +37,7 @@ pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, Vaca
 pub use live_support::{LIVE_FALLBACK, LiveRunObstacle, live_obstacles};
 pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_errors};
 pub use names::{DisplayNames, HostRole};
+pub use normalize::{is_sentinel_setting, setting_name};
 pub use overrides::ScenarioOverride;
 pub use plan::{
     ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults, HostSelector,
@@ -53,6 +54,7 @@ pub use rebound_server::text::{
     shell_word, truncate,
 };
 pub use replay_command::{replay_command, scenario_arguments};
+pub use resolve::{MAX_NODES, server_config_refusal};
 pub use schema::schema;
 pub use syntax::{SCENARIO_EXTENSIONS, decode_text, position_of, resembles_scenario};
 

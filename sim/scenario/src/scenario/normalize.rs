@@ -195,9 +195,14 @@ pub(super) fn sets_password(text: &str) -> bool {
     !["", "\"\"", "''", "no", "false"].contains(&&*text.to_ascii_lowercase())
 }
 
+/// Returns whether a scenario's `sentinel` accepts this subcommand of sentinel.conf as a field.
+pub fn is_sentinel_setting(name: &str) -> bool {
+    SENTINEL_SETTINGS.iter().any(|(known, ..)| *known == name)
+}
+
 /// Returns the current name of a setting of valkey.conf. Valkey's aliases have `slave` for
 /// `replica` and `master` for `primary` (9.1.2, `static_configs` in config.c).
-pub(super) fn setting_name(written: &str) -> String {
+pub fn setting_name(written: &str) -> String {
     let name = written.to_ascii_lowercase();
     name.replace("slave", "replica")
         .replace("master", "primary")

@@ -25,7 +25,9 @@ mod sentinel;
 mod timeline;
 
 pub(super) use self::clients::default_preset;
+pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;
+pub use self::real::refusal as server_config_refusal;
 
 use self::names::NameTable;
 use super::error::FieldError;

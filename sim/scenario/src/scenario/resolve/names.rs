@@ -14,7 +14,7 @@ use rebound_server::valkey::behaviour_named;
 use rebound_server::valkey::{Addr, AddressBook, Behaviour, NodeId, split_host_and_port};
 
 /// The maximum number of nodes, and of DNS names.
-const MAX_NODES: usize = 16;
+pub const MAX_NODES: usize = 16;
 const MAX_GROUPS: usize = 1_000;
 /// The maximum size of the product of a `from` list and a `to` list.
 const MAX_PAIRS: usize = 1_000;

@@ -111,8 +111,9 @@ fn matches_pattern(name: &str, pattern: &str) -> bool {
     rest.is_empty()
 }
 
-/// Returns why a server may not get this setting, if it may not.
-pub(super) fn refusal(name: &str, value: &str) -> Option<&'static str> {
+/// Returns why `server_config` refuses this setting, as the rest of a sentence that starts with its
+/// name. `name` is in lower case.
+pub fn refusal(name: &str, value: &str) -> Option<&'static str> {
     let value = value.trim().trim_matches(['"', '\'']).to_ascii_lowercase();
     match name {
         "io-threads" if value != "1" => {

@@ -1,0 +1,200 @@
+//! The report of `rebound init`: the treatment of each setting, and the assumptions.
+
+use rebound_sim::scenario::{escape, shell_path};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+use strum::VariantArray;
+
+use crate::output::Output;
+use crate::render::text::format::{count, labelled, wrap};
+
+/// The column at which lists of settings start.
+const COLUMN: usize = 19;
+/// The number of names that are shown of a list that needs no attention, without `--verbose`.
+const SHORT_LIST: usize = 8;
+
+/// A scenario and its origin: `rebound init --format json`.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InitReport {
+    /// Always `rebound.init/1`.
+    pub(super) schema: &'static str,
+    /// The file that was written, if any.
+    pub(super) file: Option<String>,
+    /// The inputs, in the order of the command line.
+    pub(super) inputs: Vec<InitInputReport>,
+    /// The facts that no input gave, as sentences.
+    pub(super) assumptions: Vec<String>,
+    /// The scenario.
+    pub(super) scenario: Value,
+}
+
+/// An input file.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InitInputReport {
+    /// Its path, or `standard input`.
+    pub file: String,
+    /// The format that its content has.
+    pub format: InitInputFormat,
+    /// Each line that sets something.
+    pub settings: Vec<SettingReport>,
+}
+
+/// The format of an input.
+#[derive(Copy, Clone, Serialize, JsonSchema, strum::Display)]
+#[serde(rename_all = "kebab-case")]
+pub enum InitInputFormat {
+    /// `valkey.conf` or `redis.conf`.
+    #[strum(to_string = "server configuration")]
+    ValkeyConf,
+    /// `sentinel.conf`.
+    #[strum(to_string = "Sentinel configuration")]
+    SentinelConf,
+    /// `nodes.conf`, or the output of `CLUSTER NODES`.
+    #[strum(to_string = "cluster nodes")]
+    ClusterNodes,
+    /// The output of `INFO`.
+    #[strum(to_string = "INFO")]
+    Info,
+    /// The output of `CONFIG GET`.
+    #[strum(to_string = "CONFIG GET")]
+    ConfigGet,
+}
+
+/// A line of an input. The value is left out, because it may be a password.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SettingReport {
+    /// The line's number, from 1.
+    pub line: usize,
+    /// The setting's name as it is written, in lower case.
+    pub name: String,
+    /// Its effect on the scenario.
+    pub treatment: SettingTreatment,
+    /// The reason why it is unsupported, as the rest of a sentence that starts with its name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<&'static str>,
+}
+
+/// The effect of a setting on the scenario.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, VariantArray)]
+#[serde(rename_all = "kebab-case")]
+pub enum SettingTreatment {
+    /// The model and real servers use it.
+    Simulated,
+    /// It can change a failover, and only real servers use it. It is in `server_config`.
+    RealServers,
+    /// It can change a failover, but neither the model nor real servers can use it.
+    Unsupported,
+    /// Rebound does not know it, and leaves it out.
+    Unknown,
+    /// It belongs to another monitored primary.
+    OtherService,
+    /// The model lacks it, and it has the value that real servers have anyway.
+    Default,
+    /// It does not affect a failover.
+    Irrelevant,
+}
+
+impl SettingTreatment {
+    const fn label(self) -> &'static str {
+        match self {
+            SettingTreatment::Simulated => "simulated",
+            SettingTreatment::RealServers => "needs --server",
+            SettingTreatment::Unsupported => "left out",
+            SettingTreatment::Unknown => "unknown",
+            SettingTreatment::OtherService => "other primaries",
+            SettingTreatment::Default => "server default",
+            SettingTreatment::Irrelevant => "does not matter",
+        }
+    }
+}
+
+impl InitReport {
+    /// The value of the `schema` field.
+    pub(super) const SCHEMA: &str = "rebound.init/1";
+
+    /// Returns the report as text. With `--quiet`, it has only the settings that are left out.
+    pub(super) fn text(&self, out: &Output) -> String {
+        let inputs = self.inputs.iter().map(|input| input.text(out));
+        let inputs: String = inputs.collect();
+        if out.quiet() {
+            return inputs;
+        }
+        let mut text = format!("{}\n{inputs}", self.summary());
+        if !self.assumptions.is_empty() {
+            text += "Assumed:\n";
+        }
+        for assumption in &self.assumptions {
+            text += &labelled("  -", 4, assumption);
+        }
+        if let Some(file) = &self.file {
+            let file = shell_path(file);
+            text += &format!("\nNext:\n  rebound run {file}\n  rebound compare {file} --suggest\n");
+        }
+        text
+    }
+
+    fn summary(&self) -> String {
+        let scenario = &self.scenario;
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let nodes = scenario["nodes"].as_array().map_or(0, Vec::len) as u64;
+        let sentinels = scenario["sentinel"]["count"].as_u64();
+        let sentinels =
+            sentinels.map_or(String::new(), |it| format!(", {}", count(it, "Sentinel")));
+        let group = &scenario["clients"][0];
+        let policy = group["policy"].get("preset").unwrap_or(&group["policy"]);
+        let summary = format!(
+            "{}: {} of {}{sentinels} and {} of {}. {}",
+            escape(self.file.as_deref().unwrap_or(&text(&scenario["name"]))),
+            count(nodes, "server"),
+            text(&scenario["behaviour"]),
+            count(group["count"].as_u64().unwrap_or(1), "client"),
+            text(policy),
+            text(&scenario["description"]),
+        );
+        wrap(&summary, "")
+    }
+}
+
+impl InitInputReport {
+    fn text(&self, out: &Output) -> String {
+        let rows = SettingTreatment::VARIANTS
+            .iter()
+            .map(|it| self.rows(*it, out));
+        let rows: String = rows.collect();
+        if rows.is_empty() && out.quiet() {
+            return rows;
+        }
+        format!("{} ({})\n{rows}\n", escape(&self.file), self.format)
+    }
+
+    fn rows(&self, treatment: SettingTreatment, out: &Output) -> String {
+        use SettingTreatment::{Default, Irrelevant, Unknown, Unsupported};
+        if out.quiet() && !matches!(treatment, Unsupported | Unknown) {
+            return String::new();
+        }
+        let mut seen = std::collections::BTreeSet::new();
+        let mut settings: Vec<&SettingReport> = self.settings.iter().collect();
+        settings.retain(|it| it.treatment == treatment && seen.insert(&it.name));
+        let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);
+        if treatment == Unsupported {
+            let reason =
+                |it: &&SettingReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
+            return settings.iter().map(reason).collect();
+        }
+        let names: Vec<&str> = settings.iter().map(|it| &*it.name).collect();
+        let is_short = matches!(treatment, Default | Irrelevant) && !out.verbose();
+        match names.split_at_checked(SHORT_LIST) {
+            Some((shown, rest)) if is_short && rest.len() > 1 => row(&format!(
+                "{} and {} more (--verbose)",
+                shown.join(", "),
+                rest.len()
+            )),
+            Some(_) | None if names.is_empty() => String::new(),
+            Some(_) | None => row(&names.join(", ")),
+        }
+    }
+}
