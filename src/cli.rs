@@ -45,7 +45,7 @@ pub enum CliCommand {
     Run(run::Arguments),
     /// Run a scenario over a range of seeds
     Sweep(sweep::Arguments),
-    /// Compare server versions and remedies on the same seeds
+    /// Compare versions, settings or scenarios, or suggest changes
     Compare(compare::Arguments),
     /// Combine the shards of a sweep or comparison
     Merge(merge::Arguments),

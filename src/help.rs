@@ -31,6 +31,7 @@ const EXAMPLES: &[&str] = &[
     "sweep clean-failover --seeds 0..1000",
     "sweep anything --swarm --seeds 0..100 --keep finds",
     "compare handover-slow --seeds 0..20 --behaviours 8.0.0-rc1,8.0.1",
+    "compare clean-failover --vary command_timeout=100ms,2s",
     "scenarios",
     "scenarios clean-failover > my-scenario.json",
     "replay handover-slow --from 1s --limit 20",

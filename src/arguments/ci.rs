@@ -53,6 +53,11 @@ impl CiArguments {
 }
 
 impl SummaryArgument {
+    /// Returns whether the summary goes to `path`.
+    pub fn writes_to(&self, path: &Path) -> bool {
+        (self.summary.as_deref()).is_some_and(|summary| files::are_same(summary, path))
+    }
+
     /// Checks that the summary file is writable.
     pub fn probe(&self) -> Result<(), Failure> {
         match self.summary.as_deref() {

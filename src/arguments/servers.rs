@@ -79,6 +79,11 @@ impl ServerArguments {
         !self.servers.is_empty()
     }
 
+    /// Returns whether `--logs` was given.
+    pub fn keeps_logs(&self) -> bool {
+        self.logs.is_some()
+    }
+
     /// Returns one behaviour for each `--server PATH`. Each has all `NODE=PATH` overrides.
     ///
     /// # Errors

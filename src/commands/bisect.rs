@@ -6,9 +6,11 @@ use clap::Args;
 use rebound_batch::bisect::{BehaviourRuns, RuleSwapResult, VersionBoundary};
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
+use rebound_sim::scenario::{Plan, shell_word};
 
 use crate::arguments::{
-    BehaviourArgument, JobsArgument, SeedRange, check_parser, load, parse_seed_range,
+    BehaviourArgument, JobsArgument, SeedRange, behaviour_named, check_parser, load_plan,
+    parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
@@ -35,11 +37,17 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let (plan, behaviour) = load(
-        &arguments.scenario,
-        arguments.behaviour.behaviour.as_deref(),
-        &arguments.behaviour.overrides,
-    )?;
+    let named = arguments.behaviour.behaviour.as_deref();
+    let named = named.map(behaviour_named).transpose()?;
+    let plan = load_plan(&arguments.scenario, &arguments.behaviour.overrides)?;
+    let behaviour = named.unwrap_or(plan.behaviour);
+    check_modelled(&plan)?;
+    let version = named.map(|it| format!(" --behaviours {}", shell_word(it.name)));
+    let suggest = format!(
+        "rebound compare {} --suggest{}",
+        plan.arguments(),
+        version.unwrap_or_default()
+    );
     let title = plan.name.clone();
     let seeds = match arguments.seed {
         Some(u64::MAX) => return Err(Failure::usage("--seed: expected a seed below 2^64-1")),
@@ -54,7 +62,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
     };
     let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
-    out.report(&report, |out| text(out, &report, &options.seeds))?;
+    out.report(&report, |out| text(out, &report, &options.seeds, &suggest))?;
     Ok(match (&report.same, report.under.inconclusive) {
         (Some(_), _) => Exit::Flagged,
         (None, 0) => Exit::Clean,
@@ -62,7 +70,25 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
-fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
+/// Rejects a step or a setting that only real servers have.
+fn check_modelled(plan: &Plan) -> Result<(), Failure> {
+    let unknown = plan
+        .overrides
+        .iter()
+        .find(|it| it.check_modelled().is_err());
+    let setting = unknown.map(|it| format!("--set {}", it.name()));
+    match plan.needs_real_servers().or(setting) {
+        None => Ok(()),
+        Some(place) => Err(Failure::usage(format!(
+            "{}: {place}: the model does not have this, and bisect runs only the model; `rebound \
+             compare` can run the scenario on several real builds",
+            plan.path
+        ))),
+    }
+}
+
+/// Returns the text of the report. `suggest` is the command that looks for an operator's remedies.
+fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> String {
     let under = format!("{} under {}", report.scenario, report.under.behaviour);
     let Some(same) = &report.same else {
         return format!("{under}, seeds {seeds}: nothing found\n");
@@ -81,14 +107,20 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
         )));
         text.push_str(&rules(turn, report.seeds));
     }
+    let is_cure = |tried: &&BehaviourRuns| tried.runs == 0 && tried.inconclusive == 0;
     let (fixes, others): (Vec<&BehaviourRuns>, Vec<&BehaviourRuns>) =
-        (report.remedies.iter()).partition(|tried| tried.runs == 0 && tried.inconclusive == 0);
+        report.remedies.iter().partition(is_cure);
     text.push_str(&heading(&format!(
         "Remedies, each added to {}",
         report.under.behaviour
     )));
     text.push_str(&wrapped_row("fix it", &remedy_names(&fixes)));
     text.push_str(&wrapped_row("do not", &remedy_names(&others)));
+    if fixes.is_empty() && !report.versions.iter().any(|tried| is_cure(&tried)) {
+        text.push_str(&format!(
+            "\nNo version or remedy fixes it. Try other settings and procedures:\n  {suggest}\n"
+        ));
+    }
     text
 }
 

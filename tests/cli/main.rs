@@ -36,5 +36,6 @@ mod swarm;
 mod sweeps;
 mod tui;
 mod validators;
+mod variants;
 mod verdicts;
 mod widths;

@@ -1,17 +1,18 @@
-//! `rebound compare`: runs several behaviours on the same seeds.
+//! `rebound compare`: runs several behaviours, or variants of a scenario, on the same seeds.
 
 mod overview;
 mod table;
+mod variant_table;
+mod variants;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use clap::builder::ArgPredicate;
 use clap::{Args, ValueEnum};
-use rebound_batch::CompareOptions;
 use rebound_batch::compare::{
     CompareOutcome, CompareReport, Metric, ScenarioComparison, check_behaviours,
 };
+use rebound_batch::{CompareOptions, files};
 use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -24,6 +25,7 @@ use crate::arguments::{
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
+use crate::render::report::{ReportDocument, page};
 use crate::render::text::comparison::rows;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
 
@@ -32,22 +34,32 @@ pub const DEFAULT_BEHAVIOURS: &str = "8.0.0-rc1,state-check,pause-first,combined
 
 /// Arguments of `rebound compare`.
 #[derive(Args)]
+#[command(mut_arg("seeds", |seeds| seeds.required(false)))]
 pub struct Arguments {
-    /// Scenario files or built-in names
+    /// Scenario files or built-in names; without --behaviours, several are compared with each other
     #[arg(required = true)]
     scenarios: Vec<PathBuf>,
+    /// Try the changes that an operator can make, and rank them by their effect
+    #[arg(long)]
+    suggest: bool,
+    /// Compare these values of a setting or client parameter; the first is the baseline
+    // Clap would quote an invalid value, which may be a password.
+    #[arg(long, value_name = "KEY=A,B,…", conflicts_with = "suggest")]
+    vary: Option<String>,
     #[command(flatten)]
-    seeds: SeedArguments,
-    /// The server versions to compare, with any remedies; the first is the baseline
+    seeds: Option<SeedArguments>,
+    /// The server versions to compare, with any remedies; the first is the baseline [default for
+    /// one scenario: 8.0.0-rc1 and the fixes for its redirect loop]
     #[arg(
         long,
         value_name = "NAME,…",
         alias = "behaviors",
-        value_delimiter = ',',
-        default_value = DEFAULT_BEHAVIOURS,
-        default_value_if("servers", ArgPredicate::IsPresent, None)
+        value_delimiter = ','
     )]
     behaviours: Vec<String>,
+    /// Write the results as an HTML report
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
     #[command(flatten)]
     overrides: OverrideArguments,
     #[command(flatten)]
@@ -80,10 +92,48 @@ pub enum TableLayout {
     Csv,
 }
 
+impl Arguments {
+    /// Returns whether the rows of the comparison are changes to one scenario.
+    fn changes_scenario(&self) -> bool {
+        self.suggest || self.vary.is_some()
+    }
+
+    fn has_checkpoint(&self) -> bool {
+        (self.seeds.as_ref()).is_some_and(|seeds| seeds.resume.is_some())
+    }
+
+    /// Checks that the output files are writable and distinct.
+    fn probe(&self) -> Result<(), Failure> {
+        self.summary.probe()?;
+        match &self.html {
+            Some(path) if self.summary.writes_to(path) => Err(Failure::usage(format!(
+                "--html and --summary both name {}: expected a file for each",
+                path.display()
+            ))),
+            Some(path) => Ok(files::probe(path)?),
+            None => Ok(()),
+        }
+    }
+
+    /// Prints the report, writes the requested files and returns the exit code.
+    fn finish(
+        &self,
+        report: CompareReport,
+        warnings: &[Vec<String>],
+        out: &mut Output,
+    ) -> Result<Exit, Failure> {
+        let exit = self.table.print(&report, warnings, &self.summary, out)?;
+        if let Some(path) = &self.html {
+            let document = ReportDocument::Compare(Box::new(report));
+            files::write(path, page(&document, &[]).as_bytes())?;
+        }
+        Ok(exit)
+    }
+}
+
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    arguments.summary.probe()?;
+    arguments.probe()?;
     arguments.table.check(out)?;
-    let (seeds, part_of) = arguments.seeds.resolve()?;
     // Real servers follow the modelled versions that `--behaviours` names, if any.
     let upgrades = arguments.servers.is_given()
         && (plans(&arguments.scenarios, &arguments.overrides, &[])?.iter())
@@ -94,15 +144,44 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         arguments.servers.each()?
     };
     let real = real.into_iter().map(|real| real.name.to_owned());
-    let names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
-    let behaviours = behaviours(&names)?;
+    let mut names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
+    let compares_files = arguments.scenarios.len() > 1
+        && arguments.behaviours.is_empty()
+        && names.len() <= 1
+        && !arguments.has_checkpoint();
+    if arguments.changes_scenario() || compares_files {
+        let chosen = names.iter().map(|name| behaviour_named(name.trim()));
+        let chosen = chosen.collect::<Result<Vec<_>, Failure>>()?;
+        let (report, warnings) = variants::run(arguments, &chosen, out)?;
+        return arguments.finish(report, &warnings, out);
+    }
+    if names.is_empty() {
+        names.extend(DEFAULT_BEHAVIOURS.split(',').map(str::to_owned));
+    }
+    compare_behaviours(arguments, &names, out)
+}
+
+/// Runs each scenario under each of the behaviours `names`.
+fn compare_behaviours(
+    arguments: &Arguments,
+    names: &[String],
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    let Some(seed_arguments) = &arguments.seeds else {
+        return Err(Failure::usage(
+            "a comparison of versions needs --seeds A..B; to compare changes to the scenario, use \
+             --suggest or --vary KEY=A,B",
+        ));
+    };
+    let (seeds, part_of) = seed_arguments.resolve()?;
+    let behaviours = behaviours(names)?;
     let options = CompareOptions {
         plans: plans(&arguments.scenarios, &arguments.overrides, &behaviours)?,
         behaviours,
         seeds,
         part_of,
         threads: arguments.jobs.threads(),
-        resume: arguments.seeds.resume.clone(),
+        resume: seed_arguments.resume.clone(),
     };
     let result = progress::compare(&options, out)?;
     let report = match result.outcome {
@@ -125,9 +204,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let warnings: Vec<Vec<String>> = scenarios
         .map(|(plan, scenario)| warnings_of(plan, versions, scenario))
         .collect();
-    let exit = arguments
-        .table
-        .print(&report, &warnings, &arguments.summary, out)?;
+    let exit = arguments.finish(*report, &warnings, out)?;
     result.saved?;
     Ok(exit)
 }
@@ -172,14 +249,22 @@ impl TableArgument {
         summary: &SummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        out.report(report, |out| match self.table {
-            TableLayout::Terminal if out.quiet() => table::verdicts(report),
-            TableLayout::Terminal => table::terminal(out, report, warnings),
-            TableLayout::Markdown => table::markdown(report),
-            TableLayout::Csv => table::csv(report),
+        let markdown = || match &report.variants {
+            Some(variants) => variant_table::markdown(report, variants),
+            None => table::markdown(report),
+        };
+        out.report(report, |out| match (self.table, &report.variants) {
+            (TableLayout::Terminal, Some(variants)) => {
+                variant_table::terminal(out, report, variants, warnings)
+            }
+            (TableLayout::Terminal, None) if out.quiet() => table::verdicts(report),
+            (TableLayout::Terminal, None) => table::terminal(out, report, warnings),
+            (TableLayout::Markdown, _) => markdown(),
+            (TableLayout::Csv, Some(variants)) => variant_table::csv(variants),
+            (TableLayout::Csv, None) => table::csv(report),
         })?;
         out.flush()?;
-        summary.write(|| format!("{}\n", table::markdown(report)))?;
+        summary.write(|| format!("{}\n", markdown()))?;
         let scenarios = report.scenarios.iter();
         let mut columns = scenarios.flat_map(|scenario| &scenario.behaviours);
         Ok(if columns.any(|column| column.verdicts.inconclusive > 0) {

@@ -181,7 +181,7 @@ pub fn markdown(report: &CompareReport) -> String {
     text
 }
 
-fn markdown_table(corner: &str, names: &[&str], rows: &[ComparisonRow]) -> String {
+pub(super) fn markdown_table(corner: &str, names: &[&str], rows: &[ComparisonRow]) -> String {
     let mut text = format!("| {corner} | {} |\n", names.join(" | "));
     text.push_str(&format!("|---|{}\n", "--:|".repeat(names.len())));
     for row in rows {
@@ -228,7 +228,7 @@ pub fn csv(report: &CompareReport) -> String {
 }
 
 /// Quotes a field if RFC 4180 requires it.
-fn csv_field(cell: &str) -> String {
+pub(super) fn csv_field(cell: &str) -> String {
     // A spreadsheet would evaluate the cell as a formula.
     if cell.trim_start().starts_with(['=', '+', '-', '@']) {
         return csv_field(&format!("'{cell}"));

@@ -10,6 +10,7 @@ use super::document::ReportDocument;
 use super::{check, sweep};
 use crate::output::sanitize;
 use crate::render::html::markup;
+use crate::render::text::comparison::variants::best;
 use crate::render::text::format::{check_totals, count, found_by, grouped};
 
 /// The name of the `<meta>` element.
@@ -111,6 +112,19 @@ fn unescape_between(page: &str, begin: &str, end: &str) -> Option<String> {
 
 fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
     let columns = || report.scenarios.iter().flat_map(|one| &one.behaviours);
+    if let Some(variants) = &report.variants {
+        let behaviours: BTreeSet<&String> = columns().map(|column| &column.behaviour).collect();
+        return PageMetadata {
+            kind,
+            verdict: None,
+            result: match best(variants) {
+                Some((label, _)) => format!("best change: {label}"),
+                None => count(variants.rows.len() as u64, "variant"),
+            },
+            seeds: range(&report.seeds),
+            behaviours: behaviours.into_iter().cloned().collect(),
+        };
+    }
     let first = report.scenarios.first();
     let behaviours = first.map_or(&[][..], |scenario| &scenario.behaviours);
     let names = behaviours.iter().map(|one| one.behaviour.clone());

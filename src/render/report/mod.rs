@@ -4,6 +4,7 @@ mod assets;
 mod baseline;
 mod check;
 mod command_line;
+mod commands_over_time;
 mod compare;
 mod document;
 pub mod index;

@@ -175,6 +175,7 @@ pub struct MetricsSink {
     load: PeakLoadTally,
     freshness: StaleReadDetector,
     stale_reads: u64,
+    steps: Vec<(usize, Time)>,
 }
 
 impl MetricsSink {
@@ -188,6 +189,7 @@ impl MetricsSink {
             load: PeakLoadTally::default(),
             freshness: StaleReadDetector::new(plan),
             stale_reads: 0,
+            steps: Vec::new(),
         }
     }
 
@@ -234,6 +236,7 @@ impl MetricsSink {
             outages,
             groups: runner.groups().to_vec(),
             series: self.series,
+            steps: self.steps,
         }
     }
 
@@ -248,6 +251,10 @@ impl MetricsSink {
 }
 
 impl Sink for MetricsSink {
+    fn step(&mut self, at: Time, index: usize) {
+        self.steps.push((index, at));
+    }
+
     fn record(&mut self, record: &Record) {
         let now = record.at;
         match record.event {
@@ -274,6 +281,9 @@ impl Sink for MetricsSink {
             Event::Net(TcpEvent::Closed { from, to, .. }) => {
                 if let Some(node) = self.node(to) {
                     self.postponed.peer_gone(node, from, now, &mut self.series);
+                } else if let Some(node) = self.node(from) {
+                    // The server closed it, as `CLIENT KILL` does.
+                    self.postponed.peer_gone(node, to, now, &mut self.series);
                 }
             }
             Event::Fault {
@@ -325,6 +335,7 @@ pub struct RunMetrics {
     outages: [Vec<u64>; 2],
     groups: Vec<ClientGroupTally>,
     series: SeriesTally,
+    steps: Vec<(usize, Time)>,
 }
 
 impl RunMetrics {
@@ -341,6 +352,11 @@ impl RunMetrics {
     /// Returns the run's time series.
     pub fn series(&self) -> &SeriesTally {
         &self.series
+    }
+
+    /// Returns the index and the time of each timeline step that ran.
+    pub(super) fn steps(&self) -> &[(usize, Time)] {
+        &self.steps
     }
 
     /// Returns each client's longest outage of `kind`, in nanoseconds.

@@ -1,5 +1,5 @@
-//! Paired comparison of behaviours: the same seeds under each, with metrics and confidence
-//! intervals.
+//! Paired comparison of behaviours, or of variants of a scenario: the same seeds under each, with
+//! metrics and confidence intervals.
 //!
 //! Random streams are named after what they decide, so one seed gives every behaviour the same
 //! arrivals, delays, losses and faults, as long as it draws the same choices. Runs are therefore
@@ -16,7 +16,9 @@ mod report;
 mod run;
 mod series;
 mod state;
+mod suggest;
 mod table;
+mod variants;
 mod work;
 
 use bootstrap::RESAMPLES;
@@ -32,7 +34,12 @@ pub use run::{
 };
 pub use series::{BinnedActivity, SeriesTally};
 pub(crate) use state::SavedComparisons;
+pub use suggest::suggest;
 pub use table::{Comparison, SavedComparison};
+pub use variants::{
+    DiscardedChange, ScenarioVariant, StepReplacement, SuggestedChange, SuggestionSearch,
+    TimedStep, VariantComparison, VariantEffect, VariantFigure, VariantSummary, compare_variants,
+};
 
 #[doc(hidden)]
 pub use crate::compat::compare::*;

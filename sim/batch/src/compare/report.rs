@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::findings::CheckFindings;
 use super::series::BinnedActivity;
+use super::variants::VariantComparison;
 use rebound_sim::results::{ClientGroupReport, SeedList, SeedSpan, StepSummary, VerdictCounts};
 
 /// The report of a comparison: `rebound compare --format json`.
@@ -23,6 +24,10 @@ pub struct CompareReport {
     pub intervals: IntervalMethod,
     /// The results for each scenario.
     pub scenarios: Vec<ScenarioComparison>,
+    /// The comparison of the scenarios with each other, each under one behaviour. Missing if
+    /// behaviours were compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variants: Option<VariantComparison>,
 }
 
 impl CompareReport {

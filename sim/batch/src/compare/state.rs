@@ -197,6 +197,7 @@ impl SavedComparisons {
             scenarios: scenarios
                 .map(|(one, plan)| one.figures.report(behaviours, one.reference(), plan))
                 .collect(),
+            variants: None,
         }
     }
 }

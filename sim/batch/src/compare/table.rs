@@ -320,6 +320,6 @@ impl SavedComparison {
 }
 
 /// Metrics lie far below 2⁶², so their differences cannot overflow.
-fn signed(value: u64) -> i64 {
+pub(super) fn signed(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX / 2)
 }

@@ -18,7 +18,7 @@ use crate::verify::check_trace;
 pub type Runs = Vec<(RunReport, RunMetrics)>;
 
 /// A seed that is a multiple of this is run again without the metrics sink, to check determinism.
-const VERIFY_EVERY: u64 = 64;
+pub(super) const VERIFY_EVERY: u64 = 64;
 
 /// The jobs of one scenario.
 pub(crate) struct ComparisonJobs<'a> {
@@ -49,11 +49,18 @@ impl ComparisonJobs<'_> {
     /// # Errors
     /// If the model panics or the seed is not deterministic.
     pub fn seed(&self, runners: &mut [Option<ScenarioRunner>], seed: u64) -> Result<Runs, Error> {
+        let verifies = seed.is_multiple_of(VERIFY_EVERY);
         let each = runners.iter_mut().zip(self.behaviours);
         each.map(|(retained, behaviour)| {
             let run = match retained {
-                Some(runner) => measure_run(self.plan, behaviour, runner, seed),
-                None => measure_run(self.plan, behaviour, &mut self.runner(behaviour), seed),
+                Some(runner) => measure_run(self.plan, behaviour, runner, seed, verifies),
+                None => measure_run(
+                    self.plan,
+                    behaviour,
+                    &mut self.runner(behaviour),
+                    seed,
+                    verifies,
+                ),
             };
             self.ran.fetch_add(1, Ordering::Relaxed);
             run
@@ -62,17 +69,18 @@ impl ComparisonJobs<'_> {
     }
 }
 
-fn measure_run(
+/// Runs a seed with the metrics sink and, if `verifies` is set, again without it.
+pub(super) fn measure_run(
     plan: &Arc<Plan>,
     behaviour: &'static Behaviour,
     runner: &mut ScenarioRunner,
     seed: u64,
+    verifies: bool,
 ) -> Result<(RunReport, RunMetrics), Error> {
     let (report, measures, again) = catch_run_panic(plan, behaviour, seed, || {
         let mut measures = MetricsSink::new(plan);
         let report = runner.run(seed, &mut measures);
         let measures = measures.finish(&report, runner);
-        let verifies = seed.is_multiple_of(VERIFY_EVERY);
         let again = verifies.then(|| runner.run(seed, &mut NoTrace).trace_hash);
         (report, measures, again)
     })?;

@@ -48,6 +48,9 @@ pub trait Sink {
 
     /// Receives a line of a real server's log. The line is raw text from the server.
     fn log(&mut self, _at: Time, _host: HostId, _line: &str) {}
+
+    /// Receives the index of a timeline step when it is due.
+    fn step(&mut self, _at: Time, _index: usize) {}
 }
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
@@ -88,6 +91,10 @@ impl<'a> ActiveSink<'a> {
         if self.wants_records() {
             self.sink.log(at, host, line);
         }
+    }
+
+    pub(crate) fn step(&mut self, at: Time, index: usize) {
+        self.sink.step(at, index);
     }
 
     pub(crate) fn sent(&mut self, sending: &OutgoingMessage) {

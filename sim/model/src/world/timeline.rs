@@ -109,6 +109,7 @@ impl ActiveRun<'_> {
 
     /// Tells the step tracker that a step is due.
     fn track_step(&mut self, step: usize, action: &TimelineAction, now: Time) {
+        self.sink.step(now, step);
         let sentinel = if let TimelineAction::Sentinel(which, _) = action {
             self.resolve_sentinel(*which)
         } else {

@@ -4,6 +4,7 @@
 //! comes with its data as a table.
 
 mod axis;
+mod commands;
 mod heat;
 mod histogram;
 mod intervals;
@@ -17,6 +18,7 @@ use super::table::Table;
 use super::{Markup, markup};
 
 pub use axis::{AxisUnit, label};
+pub use commands::{CommandRateScale, CommandRates, command_rates};
 pub use heat::{HeatMapData, heat_map};
 pub use histogram::{Bin, BinSeries, HistogramAxes, histogram, range};
 pub use intervals::{IntervalPlotRow, intervals};

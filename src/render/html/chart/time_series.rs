@@ -40,24 +40,33 @@ pub fn time_series(of: &TimeSeries<'_>) -> Svg {
     }
     let whole = of.values.len().max(1) as f64;
     let x = |index: usize| LEFT + index as f64 / whole * (right - LEFT);
-    if !of.values.is_empty() {
-        let mut outline = String::new();
-        for (index, value) in of.values.iter().enumerate() {
-            let go = if index == 0 { "M" } else { "L" };
-            outline.push_str(&format!(
-                "{go}{} {}",
-                coordinate(x(index)),
-                coordinate(y(*value))
-            ));
-            outline.push_str(&format!("H{}", coordinate(x(index + 1))));
-        }
-        let area = format!("{outline}V{}H{}z", coordinate(floor), coordinate(LEFT));
-        svg.path(&format!("area {}", of.class), &area);
-        svg.path(&format!("course {}", of.class), &outline);
-    }
+    draw_series(&mut svg, of.class, of.values, x, y);
     svg.line("axis", (LEFT, floor), (right, floor));
     let end = whole * of.step_ns as f64;
     let ticks = axis::time_ticks(end, 4, LEFT, right);
     axis::draw_x_ticks(&mut svg, floor, WIDTH, &ticks);
     svg
+}
+
+/// Draws `values` as a filled step function. `x` maps a bin to its left edge, and `y` a value to
+/// its height.
+pub(super) fn draw_series(
+    svg: &mut Svg,
+    class: &str,
+    values: &[f64],
+    x: impl Fn(usize) -> f64,
+    y: impl Fn(f64) -> f64,
+) {
+    if values.is_empty() {
+        return;
+    }
+    let mut outline = String::new();
+    for (index, value) in values.iter().enumerate() {
+        let go = if index == 0 { "M" } else { "L" };
+        let [left, right, top] = [x(index), x(index + 1), y(*value)].map(coordinate);
+        outline.push_str(&format!("{go}{left} {top}H{right}"));
+    }
+    let area = format!("{outline}V{}H{}z", coordinate(y(0.0)), coordinate(x(0)));
+    svg.path(&format!("area {class}"), &area);
+    svg.path(&format!("course {class}"), &outline);
 }

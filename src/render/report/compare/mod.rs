@@ -4,6 +4,7 @@ mod differences;
 mod metrics;
 mod over_time;
 mod summary;
+mod variants;
 
 use rebound_batch::compare::{CompareReport, ScenarioComparison};
 
@@ -13,6 +14,9 @@ use crate::render::text::format::{grouped, unvalidated};
 
 /// Renders the page.
 pub fn page(report: &CompareReport) -> String {
+    if let Some(variants) = &report.variants {
+        return variants::page(report, variants);
+    }
     let seeds = format!("seeds {}..{}", report.seeds.from, report.seeds.to);
     let title = match &report.scenarios[..] {
         [one] => format!("{}: behaviours compared over {seeds}", one.scenario),

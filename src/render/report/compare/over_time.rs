@@ -14,6 +14,7 @@ enum TimeSeriesMetric {
     Redirects,
     Postponed,
     Served,
+    Failed,
 }
 
 impl TimeSeriesMetric {
@@ -22,6 +23,7 @@ impl TimeSeriesMetric {
             TimeSeriesMetric::Redirects => "Redirects per second",
             TimeSeriesMetric::Postponed => "Commands postponed at a time",
             TimeSeriesMetric::Served => "Commands served per second",
+            TimeSeriesMetric::Failed => "Commands failed per second",
         }
     }
 
@@ -31,6 +33,7 @@ impl TimeSeriesMetric {
             TimeSeriesMetric::Redirects => (&course.redirects, 1e9),
             TimeSeriesMetric::Postponed => (&course.postponed_ns, 1.0),
             TimeSeriesMetric::Served => (&course.served, 1e9),
+            TimeSeriesMetric::Failed => (&course.failed, 1e9),
         };
         let pairs = sums.iter().zip(&course.covered_ns);
         pairs

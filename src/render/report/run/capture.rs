@@ -9,6 +9,7 @@ use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_view::{TimeWindow, Timeline, TimelineBuilder};
 
+use super::activity::RunActivitySink;
 use super::logs::ServerLogs;
 use crate::exit::Failure;
 use crate::render::diagram::{self, AffectedClientTracker};
@@ -38,6 +39,8 @@ pub struct RunDetails {
     pub timeline: Timeline,
     /// The logs of real servers.
     pub logs: ServerLogs,
+    /// The commands and steps over time.
+    pub activity: RunActivitySink,
 }
 
 /// The sequence diagram of one client's story.
@@ -60,6 +63,7 @@ pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failur
         builder: TimelineBuilder::new(&case.plan, case.behaviour, window),
         affected: AffectedClientTracker::default(),
         logs: ServerLogs::default(),
+        activity: RunActivitySink::default(),
     };
     let report = case.run(&mut sink)?;
     let worst = report.worst_first();
@@ -73,6 +77,7 @@ pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failur
         story: story(case, client, &report)?,
         timeline: with_main_finding(case, sink.builder.finish(&report), &report)?,
         logs: sink.logs,
+        activity: sink.activity,
     };
     Ok(RunPageData {
         report,
@@ -133,12 +138,13 @@ pub fn story(
 /// The row limit of the sequence diagram. The timeline shows the rest.
 const STORY_ROWS: usize = 60;
 
-/// A sink that feeds the timeline, the choice of client and the server logs.
+/// A sink that feeds the timeline, the choice of client, the server logs and the chart of commands.
 struct PageSink<'a> {
     names: DisplayNames<'a>,
     builder: TimelineBuilder,
     affected: AffectedClientTracker,
     logs: ServerLogs,
+    activity: RunActivitySink,
 }
 
 impl Sink for PageSink<'_> {
@@ -149,6 +155,11 @@ impl Sink for PageSink<'_> {
     fn record(&mut self, record: &Record) {
         self.builder.record(record);
         self.affected.record(record);
+        self.activity.record(record);
+    }
+
+    fn step(&mut self, at: Time, index: usize) {
+        self.activity.step(at, index);
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {

@@ -1,5 +1,6 @@
 //! The HTML page of a run: a summary, the timeline, the findings and the metrics.
 
+mod activity;
 mod capture;
 mod cause;
 mod logs;
@@ -52,6 +53,9 @@ pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
         run.cause
             .as_ref()
             .map_or_else(Markup::default, cause::section),
+        details
+            .map(|details| details.activity.section(report))
+            .unwrap_or_default(),
         timeline::section(details.map(|details| &details.timeline)),
         findings(report, details.is_ok()),
         details

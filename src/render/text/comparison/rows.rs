@@ -264,7 +264,8 @@ pub fn difference(metric: Metric, MeanDifference { mean, low, high }: MeanDiffer
     }
 }
 
-fn mean(unit: MetricUnit, mean: f64) -> String {
+/// Formats a mean with three significant digits.
+pub fn mean(unit: MetricUnit, mean: f64) -> String {
     match unit {
         MetricUnit::Runs | MetricUnit::Count => significant(mean),
         MetricUnit::Nanos => short_span(mean.round() as u64),

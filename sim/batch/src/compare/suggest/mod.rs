@@ -1,0 +1,312 @@
+//! The search for changes that an operator can make, ranked by their measured effect.
+//!
+//! The unchanged scenario runs on all seeds. Every candidate is screened on the few seeds that went
+//! worst, and the most promising ones then run on all seeds. The number of runs follows from the
+//! number of events in the first run, never from the wall clock.
+
+mod change;
+mod features;
+mod score;
+mod settings;
+mod steps;
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use rebound_sim::results::RunReport;
+
+use super::metrics::{Metric, RunMetrics};
+use super::report::{CompareReport, ScenarioComparison};
+use super::variants::{
+    DiscardedChange, MIN_SEEDS, ScenarioVariant, SuggestionSearch, VariantEffect, VariantSummary,
+    VariantTally, assemble, pool_for,
+};
+use crate::error::Error;
+use crate::pool::Pool;
+use crate::seeds::Seeds;
+use change::CandidateChange;
+use score::{MIN_GAIN, score};
+
+/// The number of events that the default seeds of the baseline add up to.
+const BASELINE_EVENTS: u64 = 15_000_000;
+
+/// The most seeds by default.
+const DEFAULT_MAX_SEEDS: u64 = 20;
+
+/// The most seeds on request. All runs stay in memory.
+const MAX_SEEDS: u64 = 1_000;
+
+type RunsBySeed = BTreeMap<u64, (RunReport, RunMetrics)>;
+
+/// A change with its runs so far.
+struct ChangeTrial {
+    candidate: CandidateChange,
+    variant: ScenarioVariant,
+    runs: RunsBySeed,
+}
+
+/// A change that ran on all seeds.
+struct RankedChange {
+    scenario: ScenarioComparison,
+    summary: VariantSummary,
+    /// The score of its significant effects.
+    gain: i128,
+    is_recommended: bool,
+}
+
+/// The state of [`suggest`] after the baseline has run.
+struct ChangeSearch {
+    pool: Pool,
+    baseline: RunsBySeed,
+    discarded: Vec<DiscardedChange>,
+}
+
+/// Tries the changes that apply to `baseline`, and reports the promising ones, the best first.
+///
+/// Without `seeds` it uses 5 to 20, fewer for a scenario with more events.
+///
+/// # Errors
+/// If there are too few or too many seeds, the baseline cannot run or is not deterministic, or the
+/// model panics.
+pub fn suggest(
+    baseline: &ScenarioVariant,
+    seeds: Option<Seeds>,
+    threads: usize,
+) -> Result<CompareReport, Error> {
+    let pool = pool_for(std::slice::from_ref(baseline), threads);
+    let (seeds, runs) = run_baseline(baseline, seeds, &pool)?;
+    let before = tally(baseline, &runs);
+    let first_row = before.report(None);
+    let mut search = ChangeSearch {
+        pool,
+        baseline: runs,
+        discarded: Vec::new(),
+    };
+    let mut candidates = steps::candidates(baseline);
+    candidates.extend(settings::candidates(baseline, &first_row.0.behaviours[0]));
+    let trials = candidates.into_iter();
+    let trials = trials.filter_map(|candidate| ChangeTrial::new(candidate, baseline));
+
+    let screening = search.worst_seeds((seeds.count() / MIN_SEEDS).min(4) as usize);
+    let screened = search.run(trials.collect(), &screening)?;
+    let room = if seeds.count() < 2 * MIN_SEEDS { 3 } else { 5 };
+    let mut finalists = search.select(screened, room);
+    let pair = finalists.split_first().and_then(|(best, others)| {
+        others.iter().find_map(|other| {
+            let both = ChangeTrial::new(best.candidate.combined(&other.candidate)?, baseline)?;
+            Some((both, [best, other].map(|it| it.candidate.label.clone())))
+        })
+    });
+    let (both, parts) = pair.unzip();
+    let both_label = both.as_ref().map(|it| it.candidate.label.clone());
+    finalists.extend(both);
+
+    let finalists = search.run(finalists, &seeds.0.clone().collect::<Vec<u64>>())?;
+    let ranked = finalists.iter().map(|trial| search.judge(trial, &before));
+    let mut ranked: Vec<RankedChange> = ranked.collect();
+    ranked.sort_by_key(|it| Reverse((it.is_recommended, it.gain)));
+    if let Some((label, parts)) = both_label.zip(parts) {
+        search.place_combination(&mut ranked, &label, &parts);
+    }
+    let rows = ranked.into_iter().map(|it| (it.scenario, it.summary));
+    let search = SuggestionSearch {
+        screening_seeds: screening.iter().map(u64::to_string).collect(),
+        discarded: search.discarded,
+    };
+    let rows = std::iter::once(first_row).chain(rows);
+    Ok(assemble(&seeds, rows, Some(search)))
+}
+
+/// Runs the unchanged scenario, and returns the seeds that it chose or was given.
+fn run_baseline(
+    baseline: &ScenarioVariant,
+    seeds: Option<Seeds>,
+    pool: &Pool,
+) -> Result<(Seeds, RunsBySeed), Error> {
+    let run = |range: std::ops::Range<u64>, verified: Option<u64>| {
+        let work = |(): &mut (), seed| Ok((seed, baseline.run(seed, verified == Some(seed))?));
+        pool.results::<_, _, _, Error>(range, || (), work)
+    };
+    let initial = seeds.clone().unwrap_or(Seeds(0..MIN_SEEDS));
+    if !(MIN_SEEDS..=MAX_SEEDS).contains(&initial.count()) {
+        return Err(Error::Input(format!(
+            "--seeds {initial}: expected {MIN_SEEDS} to {MAX_SEEDS} seeds for --suggest, since \
+             fewer cannot tell an effect from noise"
+        )));
+    }
+    let mut runs = RunsBySeed::from_iter(run(initial.0.clone(), Some(initial.0.start))?);
+    // The number of events does not reflect the work of real servers.
+    if seeds.is_some() || baseline.behaviour.binaries().is_some() {
+        return Ok((initial, runs));
+    }
+    let count = (BASELINE_EVENTS / runs[&0].0.events.max(1)).clamp(MIN_SEEDS, DEFAULT_MAX_SEEDS);
+    runs.extend(run(MIN_SEEDS..count, None)?);
+    Ok((Seeds(0..count), runs))
+}
+
+fn tally<'a>(variant: &'a ScenarioVariant, runs: &RunsBySeed) -> VariantTally<'a> {
+    let mut tally = VariantTally::new(variant);
+    for (seed, run) in runs {
+        tally.add(*seed, run);
+    }
+    tally
+}
+
+/// Returns the reason why a `changed` run cannot be compared with the `original`: a drill that is
+/// cut short does less harm.
+fn incompleteness(original: &RunReport, changed: &RunReport) -> Option<String> {
+    if let (None, Some(stop)) = (&original.stopped, &changed.stopped) {
+        return Some(format!("the run exceeded {}", stop.setting));
+    }
+    let failed_before = |action: &str| {
+        let mut steps = original.steps.iter();
+        steps.any(|step| step.failed() && *step.action == *action)
+    };
+    let mut steps = changed.steps.iter();
+    let step = steps.find(|step| step.failed() && !failed_before(&step.action))?;
+    Some(format!("\"{}\" did not take effect", step.action))
+}
+
+impl ChangeTrial {
+    /// Returns `None` if the changed scenario is invalid, or the change is already in place.
+    fn new(candidate: CandidateChange, baseline: &ScenarioVariant) -> Option<ChangeTrial> {
+        let variant = candidate.apply(baseline)?;
+        (variant.plan.written != baseline.plan.written).then(|| ChangeTrial {
+            candidate,
+            variant,
+            runs: RunsBySeed::new(),
+        })
+    }
+}
+
+impl ChangeSearch {
+    fn discard(&mut self, label: &str, reason: &str) {
+        self.discarded.push(DiscardedChange {
+            label: label.to_owned(),
+            reason: reason.to_owned(),
+        });
+    }
+
+    /// Returns the `count` seeds on which the baseline did the most harm, in ascending order.
+    fn worst_seeds(&self, count: usize) -> Vec<u64> {
+        let harm = [Metric::LostWrites, Metric::Failed, Metric::WriteOutage];
+        let mut seeds: Vec<u64> = self.baseline.keys().copied().collect();
+        seeds.sort_by_key(|seed| Reverse(harm.map(|it| self.baseline[seed].1.value(it))));
+        seeds.truncate(count);
+        seeds.sort_unstable();
+        seeds
+    }
+
+    /// Runs each trial on those of `seeds` that it lacks. Returns the trials whose runs were all
+    /// complete, and discards the others.
+    fn run(
+        &mut self,
+        mut trials: Vec<ChangeTrial>,
+        seeds: &[u64],
+    ) -> Result<Vec<ChangeTrial>, Error> {
+        let jobs: Vec<(usize, u64)> = (0..trials.len())
+            .flat_map(|index| seeds.iter().map(move |seed| (index, *seed)))
+            .filter(|(index, seed)| !trials[*index].runs.contains_key(seed))
+            .collect();
+        let work = |(): &mut (), &(index, seed): &(usize, u64)| {
+            match trials[index].variant.run(seed, false) {
+                // A real server may refuse a setting.
+                Err(Error::Input(why)) => Ok(Err(why)),
+                result => result.map(Ok),
+            }
+        };
+        let results = self.pool.results(&jobs, || (), work)?;
+        let mut problems: BTreeMap<usize, String> = BTreeMap::new();
+        for (&(index, seed), result) in jobs.iter().zip(results) {
+            let original = &self.baseline[&seed].0;
+            match result.and_then(|run| incompleteness(original, &run.0).map_or(Ok(run), Err)) {
+                Ok(run) => drop(trials[index].runs.insert(seed, run)),
+                Err(why) => {
+                    let problem = format!("with seed {seed}, {why}");
+                    problems.entry(index).or_insert(problem);
+                }
+            }
+        }
+        let mut complete = Vec::new();
+        for (index, trial) in trials.into_iter().enumerate() {
+            match problems.get(&index) {
+                Some(problem) => self.discard(&trial.candidate.label, problem),
+                None => complete.push(trial),
+            }
+        }
+        Ok(complete)
+    }
+
+    /// Scores a trial on the seeds that it ran, by the metrics that `counts` accepts.
+    fn gain(&self, trial: &ChangeTrial, counts: impl Fn(Metric) -> bool) -> i128 {
+        score(trial.runs.len(), |metric| {
+            let value = |run: &(RunReport, RunMetrics)| i128::from(run.1.value(metric));
+            let before = trial.runs.keys().map(|seed| value(&self.baseline[seed]));
+            counts(metric).then(|| (before.sum(), trial.runs.values().map(value).sum()))
+        })
+    }
+
+    /// Returns at most `room` trials that promise a gain, the best first, and discards the others.
+    fn select(&mut self, mut trials: Vec<ChangeTrial>, room: usize) -> Vec<ChangeTrial> {
+        trials.sort_by_cached_key(|trial| Reverse(self.gain(trial, |_| true)));
+        let mut finalists = Vec::new();
+        for trial in trials {
+            if self.gain(&trial, |_| true) < MIN_GAIN {
+                self.discard(&trial.candidate.label, "no gain in screening");
+            } else if finalists.len() == room {
+                self.discard(&trial.candidate.label, "a smaller gain in screening");
+            } else {
+                finalists.push(trial);
+            }
+        }
+        finalists
+    }
+
+    fn judge(&self, trial: &ChangeTrial, baseline: &VariantTally<'_>) -> RankedChange {
+        let (scenario, mut summary) = tally(&trial.variant, &trial.runs).report(Some(baseline));
+        let gain = self.gain(trial, |metric| {
+            matches!(
+                summary.effect(metric),
+                Some(VariantEffect::Lower | VariantEffect::Higher)
+            )
+        });
+        let is_recommended =
+            gain >= MIN_GAIN && summary.effect(Metric::LostWrites) != Some(VariantEffect::Higher);
+        let mut change = trial.candidate.change.clone();
+        change.recommended = is_recommended;
+        summary.change = Some(change);
+        RankedChange {
+            scenario,
+            summary,
+            gain,
+            is_recommended,
+        }
+    }
+
+    /// Names the combination `label` after the ranks of its `parts`, or discards it unless it is
+    /// clearly better than both.
+    fn place_combination(
+        &mut self,
+        ranked: &mut Vec<RankedChange>,
+        label: &str,
+        parts: &[String; 2],
+    ) {
+        let position = |label: &str| ranked.iter().position(|it| it.summary.label == label);
+        let Some(both) = position(label) else {
+            return;
+        };
+        let beats = |part: usize| ranked[both].gain >= ranked[part].gain + 5 * MIN_GAIN;
+        match parts.each_ref().map(|part| position(part)) {
+            [Some(one), Some(other)] if beats(one) && beats(other) => {
+                let (first, second) = (one.min(other) + 1, one.max(other) + 1);
+                ranked[both].summary.label = format!("{first} and {second} together");
+            }
+            [_, _] => {
+                ranked.remove(both);
+                self.discard(label, "little or no gain over one of them alone");
+            }
+        }
+    }
+}

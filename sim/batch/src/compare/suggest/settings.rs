@@ -1,0 +1,265 @@
+//! Candidate changes to the settings of servers, Sentinels and client libraries.
+
+use rebound_engine::Duration;
+use rebound_sim::client::Policy;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{BaseVersion, Config};
+
+use super::change::CandidateChange;
+use super::features::{has_shutdown_failover, oldest_version};
+use crate::compare::metrics::Metric;
+use crate::compare::report::BehaviourColumn;
+use crate::compare::variants::ScenarioVariant;
+
+const FALSE_ALARM_COST: &str = "A stall of that length, such as a slow command, causes a failover.";
+
+/// Returns the changes of settings that apply to `baseline`, given its `results`.
+pub(super) fn candidates(
+    baseline: &ScenarioVariant,
+    results: &BehaviourColumn,
+) -> Vec<CandidateChange> {
+    let plan = &*baseline.plan;
+    let mut all = replication(plan, results);
+    all.extend(sentinel(baseline));
+    if plan.cluster.is_some() {
+        all.extend(cluster(baseline, results));
+    }
+    all.extend(client_timeouts(plan, results));
+    all.extend(client_discovery(plan));
+    all
+}
+
+/// Creates the change of one setting, which also names it.
+fn setting(text: &str, description: &str, cost: &str) -> CandidateChange {
+    CandidateChange::of_settings(text, vec![text.to_owned()], description, cost)
+}
+
+fn any_node(plan: &Plan, predicate: impl Fn(&Config) -> bool) -> bool {
+    plan.nodes.iter().any(|node| predicate(&node.config))
+}
+
+fn occurred(results: &BehaviourColumn, metric: Metric) -> bool {
+    (results.figures.get(metric.name())).is_some_and(|it| it.max > 0)
+}
+
+/// Returns the next shorter of the usual failure detection timeouts, in milliseconds.
+fn shorter_detection(timeout: Duration) -> Option<u64> {
+    [5_000, 2_000]
+        .into_iter()
+        .find(|millis| Duration::millis(*millis) < timeout)
+}
+
+fn replication(plan: &Plan, results: &BehaviourColumn) -> Vec<CandidateChange> {
+    let mut all = Vec::new();
+    if plan.nodes.iter().all(|node| node.replica_of.is_none()) {
+        return all;
+    }
+    let is_unguarded = any_node(plan, |it| it.min_replicas_to_write == 0);
+    let is_lax = any_node(plan, |it| it.min_replicas_max_lag > Duration::secs(3));
+    if occurred(results, Metric::LostWrites) && (is_unguarded || is_lax) {
+        let overrides = [
+            is_unguarded.then_some("min-replicas-to-write=1"),
+            is_lax.then_some("min-replicas-max-lag=3"),
+        ];
+        let overrides: Vec<String> = overrides.into_iter().flatten().map(Into::into).collect();
+        all.push(CandidateChange::of_settings(
+            &overrides[0].clone(),
+            overrides,
+            "Make a primary refuse writes once it has had no current replica for 3s.",
+            "Writes fail whenever too few replicas are connected and current.",
+        ));
+    }
+    if results.errors.contains_key("NOREPLICAS") {
+        all.push(setting(
+            "min-replicas-to-write=0",
+            "Let a primary accept writes without replicas.",
+            "An isolated primary accepts writes without limit, and a failover loses them.",
+        ));
+    }
+    if occurred(results, Metric::FullResyncs) {
+        let sizes = plan.nodes.iter().map(|node| node.config.repl_backlog_size);
+        let megabytes = sizes.max().unwrap_or(0).div_ceil(1 << 20).max(8) * 8;
+        all.push(setting(
+            &format!("repl-backlog-size={megabytes}mb"),
+            "Keep a larger backlog, so that more replicas can resync partially.",
+            "Each node uses up to that much memory for it.",
+        ));
+        if any_node(plan, |it| it.repl_diskless_sync_delay > Duration::ZERO) {
+            all.push(setting(
+                "repl-diskless-sync-delay=0",
+                "Start a full resync without waiting for more replicas.",
+                "Replicas that arrive later need a snapshot of their own.",
+            ));
+        }
+    }
+    all
+}
+
+fn sentinel(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
+    let mut all = Vec::new();
+    let Some(sentinel) = &baseline.plan.sentinel else {
+        return all;
+    };
+    if let Some(millis) = shorter_detection(sentinel.config.down_after) {
+        all.push(setting(
+            &format!("down-after-milliseconds={millis}"),
+            "Make the Sentinels detect a dead primary sooner.",
+            FALSE_ALARM_COST,
+        ));
+    }
+    // The setting is new in Redis 7.0.
+    if sentinel.config.reboot_down_after.is_none()
+        && any_node(&baseline.plan, |it| it.dataset_load > Duration::secs(1))
+        && oldest_version(baseline) > BaseVersion::V6_2
+    {
+        all.push(CandidateChange::of_settings(
+            "fail over a loading primary",
+            vec!["master-reboot-down-after-period=1000".to_owned()],
+            "Make the Sentinels fail over a restarted primary that is still loading its dataset.",
+            "A restart of the primary causes a failover even if loading would end soon.",
+        ));
+    }
+    all
+}
+
+fn cluster(baseline: &ScenarioVariant, results: &BehaviourColumn) -> Vec<CandidateChange> {
+    let plan = &*baseline.plan;
+    let mut all = Vec::new();
+    let mut steps = plan.written["timeline"].as_array().into_iter().flatten();
+    if has_shutdown_failover(baseline) && steps.any(|step| step["do"]["terminate"].is_object()) {
+        all.push(setting(
+            "shutdown-on-sigterm=failover",
+            "Make a primary promote a replica when it receives SIGTERM.",
+            "Without a replica that has caught up, it is an ordinary shutdown.",
+        ));
+    }
+    let timeouts = plan.nodes.iter().map(|it| it.config.cluster_node_timeout);
+    if let Some(millis) = timeouts.max().and_then(shorter_detection) {
+        all.push(setting(
+            &format!("cluster-node-timeout={millis}"),
+            "Make the cluster detect a dead primary sooner.",
+            FALSE_ALARM_COST,
+        ));
+    }
+    if results.errors.contains_key("CLUSTERDOWN")
+        && any_node(plan, |it| it.cluster_require_full_coverage)
+    {
+        all.push(setting(
+            "cluster-require-full-coverage=no",
+            "Keep the other shards serving while one has no primary.",
+            "The application sees only part of its keys meanwhile.",
+        ));
+    }
+    all
+}
+
+/// Returns the change that applies `text` to the client groups whose policy `needs` it.
+fn client_setting(
+    plan: &Plan,
+    text: &str,
+    needs: impl Fn(&Policy) -> bool,
+    (description, cost): (&str, &str),
+) -> Option<CandidateChange> {
+    let groups = plan.groups.iter().filter(|group| needs(&group.policy));
+    let overrides: Vec<String> = groups.map(|it| format!("{}:{text}", it.name)).collect();
+    (!overrides.is_empty())
+        .then(|| CandidateChange::of_settings(text, overrides, description, cost))
+}
+
+fn client_timeouts(plan: &Plan, results: &BehaviourColumn) -> Vec<CandidateChange> {
+    let has_errors = occurred(results, Metric::Failed);
+    let second = Duration::secs(1);
+    let all = [
+        client_setting(
+            plan,
+            "command_timeout=2s",
+            |it| (it.command_timeout).is_none_or(|it| it > Duration::secs(5)),
+            (
+                "Make clients give up sooner on a node that does not answer.",
+                "A slow or paused command fails, or is sent again and may run twice.",
+            ),
+        ),
+        client_setting(
+            plan,
+            "command_timeout=30s",
+            |it| has_errors && (it.command_timeout).is_some_and(|it| it <= Duration::secs(5)),
+            (
+                "Make clients wait longer for a reply.",
+                "Requests pile up in the application while a node does not answer.",
+            ),
+        ),
+        client_setting(
+            plan,
+            "dial_timeout=1s",
+            |it| it.dial_timeout > Duration::secs(2),
+            (
+                "Make clients give up sooner on a connection attempt.",
+                "One lost SYN fails the attempt.",
+            ),
+        ),
+        client_setting(
+            plan,
+            "dial_backoff.high=1s",
+            |it| it.dial_backoff.high > second,
+            (
+                "Limit the clients' delay between connection attempts.",
+                "A node that is down receives more connection attempts.",
+            ),
+        ),
+        client_setting(
+            plan,
+            "retry_budget.retries=20",
+            |it| has_errors && it.retry_budget.is_some_and(|it| it.retries < 10),
+            (
+                "Make clients retry a command more often.",
+                "Commands take longer to fail, and a write that is sent again may run twice.",
+            ),
+        ),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+fn client_discovery(plan: &Plan) -> Vec<CandidateChange> {
+    let is_rare = |interval: Duration| interval > Duration::secs(2);
+    let mut all = Vec::from_iter(client_setting(
+        plan,
+        "cluster.every=2s",
+        |it| {
+            plan.cluster.is_some()
+                && (it.cluster.as_ref()).is_some_and(|it| it.every.is_none_or(is_rare))
+        },
+        (
+            "Make clients refresh the cluster's topology periodically.",
+            "Every client sends CLUSTER SLOTS at that interval, also while nothing changes.",
+        ),
+    ));
+    all.extend(client_setting(
+        plan,
+        "refresh=2s",
+        |it| it.refresh.is_some_and(is_rare),
+        (
+            "Make clients check their node's role more often.",
+            "Every client sends ROLE at that interval, also while nothing changes.",
+        ),
+    ));
+    let groups = plan.groups.iter().enumerate();
+    let unaware = groups.filter(|(_, it)| plan.sentinel.is_some() && it.policy.sentinel.is_none());
+    let presets = unaware.filter_map(|(index, group)| {
+        let policy = &plan.written["clients"][index]["policy"];
+        let name = format!(
+            "{}-sentinel",
+            policy.as_str().or(policy["preset"].as_str())?
+        );
+        rebound_sim::client::preset(&name).map(|_| format!("{}:preset={name}", group.name))
+    });
+    let overrides: Vec<String> = presets.collect();
+    if !overrides.is_empty() {
+        all.push(CandidateChange::of_settings(
+            "connect through Sentinel",
+            overrides,
+            "Make clients ask the Sentinels for the primary.",
+            "Clients must be able to reach the Sentinels.",
+        ));
+    }
+    all
+}

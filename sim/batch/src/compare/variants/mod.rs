@@ -1,0 +1,122 @@
+//! Paired comparison of scenarios with each other, each under its own behaviour.
+
+mod report;
+mod tally;
+
+use std::sync::Arc;
+
+use rebound_sim::results::{MODEL, RunReport, SeedSpan};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+use rebound_sim::world::ScenarioRunner;
+
+use super::metrics::RunMetrics;
+use super::report::{CompareReport, IntervalMethod, ScenarioComparison};
+use super::state::count_runs;
+use super::work::{VERIFY_EVERY, measure_run};
+use crate::error::Error;
+use crate::memory_limit;
+use crate::pool::{Pool, ResultOrder};
+use crate::seeds::Seeds;
+pub use report::{
+    DiscardedChange, StepReplacement, SuggestedChange, SuggestionSearch, TimedStep,
+    VariantComparison, VariantEffect, VariantFigure, VariantSummary,
+};
+pub(super) use tally::{MIN_SEEDS, VariantTally};
+
+/// The number of seeds whose runs are in memory at once.
+const SEEDS_PER_BATCH: usize = 128;
+
+/// A scenario and the behaviour that it runs under, as one row of a comparison.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ScenarioVariant {
+    /// The row's name.
+    pub label: String,
+    /// The scenario.
+    pub plan: Arc<Plan>,
+    /// The servers.
+    pub behaviour: &'static Behaviour,
+}
+
+impl ScenarioVariant {
+    /// Creates a variant.
+    pub fn new(label: String, plan: Arc<Plan>, behaviour: &'static Behaviour) -> ScenarioVariant {
+        ScenarioVariant {
+            label,
+            plan,
+            behaviour,
+        }
+    }
+
+    /// Runs a seed. If `verifies` is set, it runs again to check determinism.
+    pub(super) fn run(&self, seed: u64, verifies: bool) -> Result<(RunReport, RunMetrics), Error> {
+        let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
+        measure_run(&self.plan, self.behaviour, &mut runner, seed, verifies)
+    }
+}
+
+/// Returns a pool whose threads each have memory for the largest of `variants`.
+pub(super) fn pool_for(variants: &[ScenarioVariant], threads: usize) -> Pool {
+    let plans = variants.iter().map(|variant| &*variant.plan);
+    Pool::new(
+        memory_limit::max_threads(threads, plans),
+        ResultOrder::OfJobs,
+    )
+}
+
+/// Runs every seed under every variant, and compares each variant with the first.
+///
+/// # Errors
+/// If there is no variant, there are too many runs, a seed is not deterministic, or the model
+/// panics.
+pub fn compare_variants(
+    variants: &[ScenarioVariant],
+    seeds: &Seeds,
+    threads: usize,
+) -> Result<CompareReport, Error> {
+    if count_runs(seeds, variants.len())? == 0 {
+        return Err(Error::Input(
+            "a comparison needs a scenario and a seed".to_owned(),
+        ));
+    }
+    let pool = pool_for(variants, threads);
+    let mut tallies: Vec<VariantTally<'_>> = variants.iter().map(VariantTally::new).collect();
+    for first in seeds.0.clone().step_by(SEEDS_PER_BATCH) {
+        let jobs: Vec<(u64, usize)> = ((first..seeds.0.end).take(SEEDS_PER_BATCH))
+            .flat_map(|seed| (0..variants.len()).map(move |index| (seed, index)))
+            .collect();
+        let runs = pool.results(
+            &jobs,
+            || (),
+            |(), &(seed, index)| variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY)),
+        )?;
+        for (&(seed, index), run) in jobs.iter().zip(&runs) {
+            tallies[index].add(seed, run);
+        }
+    }
+    let rows = (tallies.iter().enumerate())
+        .map(|(index, tally)| tally.report((index > 0).then(|| &tallies[0])));
+    Ok(assemble(seeds, rows, None))
+}
+
+/// Builds the report from its rows, the baseline first.
+pub(super) fn assemble(
+    seeds: &Seeds,
+    rows: impl Iterator<Item = (ScenarioComparison, VariantSummary)>,
+    search: Option<SuggestionSearch>,
+) -> CompareReport {
+    let (scenarios, rows) = rows.unzip();
+    CompareReport {
+        schema: CompareReport::SCHEMA.to_owned(),
+        model: MODEL.to_owned(),
+        seeds: SeedSpan {
+            from: seeds.0.start.to_string(),
+            to: seeds.0.end.to_string(),
+            done: seeds.count(),
+        },
+        intervals: IntervalMethod::default(),
+        scenarios,
+        variants: Some(VariantComparison { rows, search }),
+    }
+}

@@ -1,0 +1,150 @@
+//! The accumulated runs of one variant, and their statistics.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::results::{CheckId, RunReport};
+
+use super::ScenarioVariant;
+use super::report::{TimedStep, VariantEffect, VariantFigure, VariantSummary};
+use crate::compare::bootstrap::intervals;
+use crate::compare::metrics::{Metric, RunMetrics};
+use crate::compare::report::{MeanDifference, ScenarioComparison};
+use crate::compare::table::{Comparison, signed};
+
+/// With fewer seeds, no difference is significant.
+pub(in crate::compare) const MIN_SEEDS: u64 = 5;
+
+/// The bootstrap's intervals are too narrow for fewer seeds than this. A difference is then
+/// significant only if no seed contradicts it.
+const BOOTSTRAP_SEEDS: usize = 10;
+
+/// The runs of one variant.
+pub(in crate::compare) struct VariantTally<'a> {
+    variant: &'a ScenarioVariant,
+    comparison: Comparison,
+    /// For each metric, the values in the order of seeds.
+    values: Vec<Vec<i64>>,
+    /// The sum of the times at which each step ran, and the number of those runs.
+    step_times: BTreeMap<usize, (u128, u64)>,
+    counts_lost_writes: bool,
+}
+
+impl<'a> VariantTally<'a> {
+    pub fn new(variant: &'a ScenarioVariant) -> VariantTally<'a> {
+        VariantTally {
+            variant,
+            comparison: Comparison::new(&[variant.behaviour]),
+            values: vec![Vec::new(); Metric::ALL.len()],
+            step_times: BTreeMap::new(),
+            counts_lost_writes: true,
+        }
+    }
+
+    /// Adds a run. Seeds must be added in ascending order.
+    pub fn add(&mut self, seed: u64, run: &(RunReport, RunMetrics)) {
+        self.comparison.add(seed, std::slice::from_ref(run));
+        let (report, metrics) = run;
+        for (values, metric) in self.values.iter_mut().zip(Metric::ALL) {
+            values.push(signed(metrics.value(metric)));
+        }
+        for (step, at) in metrics.steps() {
+            let (sum, runs) = self.step_times.entry(*step).or_default();
+            *sum += u128::from(at.nanos());
+            *runs += 1;
+        }
+        self.counts_lost_writes &= !report.checks_off.contains(&CheckId::LostWrite);
+    }
+
+    fn measures(&self, metric: Metric) -> bool {
+        self.counts_lost_writes || !matches!(metric, Metric::LostWrites | Metric::LostWriteRuns)
+    }
+
+    /// Returns the report. `baseline` must have the same seeds.
+    pub fn report(
+        &self,
+        baseline: Option<&VariantTally<'_>>,
+    ) -> (ScenarioComparison, VariantSummary) {
+        let scenario = self.comparison.report(&self.variant.plan);
+        let timed = scenario.behaviours[0].steps.iter().filter_map(|step| {
+            let (sum, runs) = self.step_times.get(&step.index)?;
+            let at_ns = (sum / u128::from(*runs)) as u64;
+            Some(TimedStep::new(step.index, &step.action, at_ns))
+        });
+        let mut steps: Vec<TimedStep> = timed.collect();
+        steps.sort_by_key(|step| step.at_ns);
+        let summary = VariantSummary {
+            label: self.variant.label.clone(),
+            figures: self.figures(baseline),
+            steps,
+            change: None,
+        };
+        (scenario, summary)
+    }
+
+    fn figures(&self, baseline: Option<&VariantTally<'_>>) -> BTreeMap<String, VariantFigure> {
+        let before = baseline.map_or(&[][..], |baseline| &baseline.values);
+        let differences: Vec<Vec<i64>> = (self.values.iter().zip(before))
+            .map(|(after, before)| after.iter().zip(before).map(|(a, b)| a - b).collect())
+            .collect();
+        let paired = intervals(&differences);
+        let means = Metric::ALL.into_iter().zip(intervals(&self.values));
+        let figure = |(metric, MeanDifference { mean, low, high }): (Metric, MeanDifference)| {
+            let index = metric as usize;
+            let against_first = (baseline.filter(|it| it.measures(metric))).map(|_| paired[index]);
+            let figure = VariantFigure {
+                mean,
+                low,
+                high,
+                against_first,
+                effect: against_first.map(|it| effect(&before[index], &differences[index], it)),
+            };
+            (metric.name().to_owned(), figure)
+        };
+        (means.filter(|(metric, _)| self.measures(*metric)))
+            .map(figure)
+            .collect()
+    }
+}
+
+/// Judges the `differences` from the baseline's values `before`, given their `interval`.
+fn effect(before: &[i64], differences: &[i64], interval: MeanDifference) -> VariantEffect {
+    let sum = |values: &[i64]| values.iter().copied().map(i128::from).sum::<i128>();
+    let rises = differences.iter().any(|it| *it > 0);
+    let falls = differences.iter().any(|it| *it < 0);
+    let is_significant = (interval.high < 0.0 || interval.low > 0.0)
+        && differences.len() as u64 >= MIN_SEEDS
+        && (differences.len() >= BOOTSTRAP_SEEDS || rises != falls);
+    let total = sum(differences);
+    if (rises || falls) && !is_significant {
+        VariantEffect::WithinNoise
+    } else if total.abs() * 100 <= sum(before) {
+        VariantEffect::Negligible
+    } else if total < 0 {
+        VariantEffect::Lower
+    } else {
+        VariantEffect::Higher
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_difference_counts_only_if_enough_seeds_agree() {
+        for (differences, expected) in [
+            (vec![-50, -40, -60, -55, -45], VariantEffect::Lower),
+            (vec![50, 40, 60, 55, 45], VariantEffect::Higher),
+            (vec![-50, -40, -60, -55], VariantEffect::WithinNoise),
+            (vec![-50, -40, -60, -55, 1], VariantEffect::WithinNoise),
+            (vec![-50, 0, 0, 0, 0], VariantEffect::WithinNoise),
+            (vec![-1; 5], VariantEffect::Negligible),
+            (vec![0], VariantEffect::Negligible),
+        ] {
+            let before = vec![100; differences.len()];
+            let interval = intervals(std::slice::from_ref(&differences))[0];
+            let found = effect(&before, &differences, interval);
+            assert_eq!(found, expected, "{differences:?}");
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The text of a comparison of scenarios: for a terminal, in Markdown and as CSV.
+
+use rebound_batch::compare::{CompareReport, VariantComparison};
+
+use super::table::{csv_field, markdown_table, text_table};
+use crate::output::{Output, Style};
+use crate::render::ci::markdown::{code_block, escape};
+use crate::render::text::comparison::rows::ComparisonRow;
+use crate::render::text::comparison::variants::{
+    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, rows, title,
+};
+use crate::render::text::summary::{paragraph, warnings};
+
+/// Returns the text for a terminal. `warnings` has a list for each scenario.
+pub fn terminal(
+    out: &Output,
+    report: &CompareReport,
+    variants: &VariantComparison,
+    warnings: &[Vec<String>],
+) -> String {
+    let rows = rows(variants);
+    let table = text_table(out, "", &HEADS, &rows);
+    if out.quiet() {
+        return table;
+    }
+    let mut text = format!("{}\n", out.paint(Style::Bold, &title(report)));
+    text.extend(conclusion(variants).map(|it| paragraph(&it, "")));
+    text += &format!("\n{table}\n{}", paragraph(&caption(report), ""));
+    for (index, row) in rows.iter().enumerate().skip(1) {
+        text += &format!("\n{}\n", out.paint(Style::Bold, &row.label));
+        for note in notes(variants, index, out.verbose()) {
+            text += &paragraph(&note, "  ");
+        }
+    }
+    for sentence in discarded(variants) {
+        text += &format!("\n{}", paragraph(&sentence, ""));
+    }
+    if let Some((label, change)) = best(variants) {
+        text += &format!(
+            "\n{}\n",
+            out.paint(Style::Bold, &format!("To apply \"{label}\""))
+        );
+        for (sentence, lines) in instructions(report, change) {
+            text += &format!("  {sentence}\n");
+            text.extend(lines.iter().map(|line| format!("    {line}\n")));
+        }
+    }
+    let mut all = caveats(report, variants);
+    for warning in warnings.iter().flatten() {
+        if !all.contains(warning) {
+            all.push(warning.clone());
+        }
+    }
+    text.extend((all.iter()).map(|warning| format!("\n{}", warnings::text(out, warning))));
+    text
+}
+
+pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String {
+    let sentence = |text: String| format!("\n{}\n", escape(&text));
+    let escaped = |row: ComparisonRow| ComparisonRow {
+        label: escape(&row.label),
+        ..row
+    };
+    let rows: Vec<ComparisonRow> = rows(variants).into_iter().map(escaped).collect();
+    let mut text = format!("## {}\n", escape(&title(report)));
+    text.extend(conclusion(variants).map(sentence));
+    text.extend(caveats(report, variants).into_iter().map(sentence));
+    text += &format!("\n{}", markdown_table("", &HEADS, &rows));
+    text += &sentence(caption(report));
+    for (index, row) in rows.iter().enumerate().skip(1) {
+        text += &format!("\n### {}\n", row.label);
+        text.extend(notes(variants, index, false).into_iter().map(sentence));
+    }
+    text.extend(discarded(variants).into_iter().map(sentence));
+    if let Some((label, change)) = best(variants) {
+        text += &format!("\n### To apply \"{}\"\n", escape(label));
+        for (words, lines) in instructions(report, change) {
+            text += &format!("{}\n{}", sentence(words), code_block(&lines));
+        }
+    }
+    text
+}
+
+/// Returns one CSV line for each statistic. Times are in nanoseconds.
+pub fn csv(variants: &VariantComparison) -> String {
+    let mut text = "variant,figure,statistic,value\n".to_owned();
+    for row in &variants.rows {
+        for (name, figure) in &row.figures {
+            let mut values = vec![
+                ("mean", figure.mean),
+                ("mean low", figure.low),
+                ("mean high", figure.high),
+            ];
+            if let Some(difference) = figure.against_first {
+                values.extend([
+                    ("difference", difference.mean),
+                    ("difference low", difference.low),
+                    ("difference high", difference.high),
+                ]);
+            }
+            for (statistic, value) in values {
+                text += &format!("{},{name},{statistic},{value}\n", csv_field(&row.label));
+            }
+        }
+    }
+    text
+}

@@ -1,0 +1,79 @@
+//! The HTML page of a comparison of scenarios: of several files, `--vary` or `--suggest`.
+
+use rebound_batch::compare::{CompareReport, VariantComparison};
+
+use crate::render::html::{self, Cell, Markup, Table, markup};
+use crate::render::report::assets;
+use crate::render::report::commands_over_time::{self, CommandActivity};
+use crate::render::text::comparison::rows::ComparisonRow;
+use crate::render::text::comparison::variants::{
+    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, rows, title,
+};
+
+/// Renders the page.
+pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
+    let title = title(report);
+    let rows = rows(variants);
+    let caveats = caveats(report, variants);
+    let activities = (report.scenarios.iter().zip(&variants.rows).zip(&rows)).filter_map(
+        |((scenario, variant), row)| {
+            Some(CommandActivity {
+                name: &row.label,
+                activity: scenario.behaviours.first()?.course.as_ref()?,
+                steps: &variant.steps,
+            })
+        },
+    );
+    let body = [
+        html::heading(&title, &markup!("Model {}.", report.model)),
+        match conclusion(variants) {
+            Some(conclusion) => html::answer(&caveats, &conclusion),
+            None => html::caveats(&caveats),
+        },
+        table(report, &rows),
+        effects(variants, &rows),
+        how_to_apply(report, variants),
+        commands_over_time::section(&activities.collect::<Vec<_>>()),
+    ];
+    assets::page(&title, body, None)
+}
+
+fn table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
+    let table = Table::new(&caption(report)).text("Variant").wide();
+    let mut table = HEADS.into_iter().fold(table, Table::number);
+    for row in rows {
+        let cells = row.cells.iter().zip(&row.values);
+        let cells = cells.map(|(shown, value)| Cell::number(shown, *value));
+        table.row([Cell::text(&row.label)].into_iter().chain(cells).collect());
+    }
+    table.render()
+}
+
+fn effects(variants: &VariantComparison, rows: &[ComparisonRow]) -> Markup {
+    let paragraph = |text: String| markup!("<p>{}</p>\n", text);
+    let mut html = Markup::default();
+    for (index, row) in rows.iter().enumerate().skip(1) {
+        let notes = paragraph(notes(variants, index, false).join(" "));
+        html.push(markup!("<h3>{}</h3>\n{}", row.label, notes));
+    }
+    html.push(discarded(variants).into_iter().map(paragraph).collect());
+    if html == Markup::default() {
+        return html;
+    }
+    html::section("Effects", &html)
+}
+
+fn how_to_apply(report: &CompareReport, variants: &VariantComparison) -> Markup {
+    let Some((label, change)) = best(variants) else {
+        return Markup::default();
+    };
+    let instruction = |(sentence, lines): (String, Vec<String>)| {
+        markup!(
+            "<p>{}</p>\n<p class=\"instruction\">{}</p>\n",
+            sentence,
+            html::command(&lines.join(" "))
+        )
+    };
+    let body = instructions(report, change).into_iter().map(instruction);
+    html::section(&format!("To apply \"{label}\""), &body.collect())
+}

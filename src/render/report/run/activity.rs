@@ -1,0 +1,67 @@
+//! The commands and timeline steps of a run, over time.
+
+use rebound_batch::compare::{BinnedActivity, TimedStep};
+use rebound_engine::Time;
+use rebound_sim::client::{ClientEvent, CommandOutcome};
+use rebound_sim::results::{RunReport, TimeBins};
+use rebound_sim::trace::{Event, Record, Sink};
+
+use crate::render::html::Markup;
+use crate::render::report::commands_over_time::{self, CommandActivity};
+
+const MAX_BINS: usize = 256;
+
+/// A sink that counts served and failed commands by time, and records when steps run.
+#[derive(Default)]
+pub struct RunActivitySink {
+    served: TimeBins<MAX_BINS>,
+    failed: TimeBins<MAX_BINS>,
+    steps: Vec<(usize, Time)>,
+}
+
+impl Sink for RunActivitySink {
+    fn record(&mut self, record: &Record) {
+        if let Event::Client(_, ClientEvent::Ended { outcome, .. }) = record.event {
+            if outcome == CommandOutcome::Served {
+                self.served.add(record.at, 1);
+            } else {
+                self.failed.add(record.at, 1);
+            }
+        }
+    }
+
+    fn step(&mut self, at: Time, index: usize) {
+        self.steps.push((index, at));
+    }
+}
+
+impl RunActivitySink {
+    /// Renders the page's section. `report` is that of the run that this sink observed.
+    pub fn section(&self, report: &RunReport) -> Markup {
+        let mut covered = TimeBins::<MAX_BINS>::default();
+        // A command may end at the run's last instant.
+        covered.spread(Time::ZERO, Time(report.virtual_ns.saturating_add(1)));
+        let [served, failed] = [&self.served, &self.failed].map(|bins| {
+            let mut bins = bins.clone();
+            bins.coarsen(covered.exponent());
+            let mut counts = bins.sums().to_vec();
+            counts.resize(covered.sums().len(), 0);
+            counts
+        });
+        let steps = self.steps.iter().filter_map(|(index, at)| {
+            let step = report.steps.get(*index)?;
+            Some(TimedStep::new(*index, &step.action, at.nanos()))
+        });
+        commands_over_time::section(&[CommandActivity {
+            name: "All clients",
+            activity: &BinnedActivity {
+                bin_ns: covered.width_ns(),
+                covered_ns: covered.sums().to_vec(),
+                served,
+                failed,
+                ..BinnedActivity::default()
+            },
+            steps: &steps.collect::<Vec<_>>(),
+        }])
+    }
+}

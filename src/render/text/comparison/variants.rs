@@ -1,0 +1,236 @@
+//! The table and sentences of a comparison of scenarios, independent of the output format.
+
+use std::collections::BTreeSet;
+
+use rebound_batch::compare::{
+    CompareReport, Metric, SuggestedChange, VariantComparison, VariantEffect, VariantFigure,
+    VariantSummary,
+};
+use rebound_sim::scenario::{scenario_arguments, shell_word};
+
+use super::rows::{ComparisonRow, difference, mean};
+use crate::render::text::format::{behaviour_options, count, unvalidated};
+
+/// The metrics of the table.
+const COLUMNS: [Metric; 5] = [
+    Metric::WriteOutage,
+    Metric::ReadOutage,
+    Metric::Failed,
+    Metric::LostWrites,
+    Metric::Bounces,
+];
+
+/// The heads of [`COLUMNS`].
+pub const HEADS: [&str; 5] = [
+    "write outage",
+    "read outage",
+    "errors",
+    "lost writes",
+    "bounces",
+];
+
+/// The further metrics whose significant changes are reported.
+const SIDE_EFFECTS: [Metric; 7] = [
+    Metric::DuplicateWrites,
+    Metric::Unfinished,
+    Metric::TwoPrimaries,
+    Metric::StaleReads,
+    Metric::LongestPostponement,
+    Metric::FullResyncs,
+    Metric::Connections,
+];
+
+fn name(metric: Metric) -> &'static str {
+    let column = COLUMNS.iter().position(|it| *it == metric);
+    column.map_or(metric.words(), |index| HEADS[index])
+}
+
+/// Joins the distinct `names` in their order.
+fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    let mut seen = BTreeSet::new();
+    let names: Vec<&str> = names.filter(|name| seen.insert(*name)).collect();
+    names.join(", ")
+}
+
+/// Returns the scenarios, their behaviours and the seeds.
+pub fn title(report: &CompareReport) -> String {
+    let columns = report.scenarios.iter().flat_map(|it| &it.behaviours);
+    format!(
+        "{} under {}, seeds {}..{}",
+        distinct(report.scenarios.iter().map(|it| it.scenario.as_str())),
+        distinct(columns.map(|it| it.behaviour.as_str())),
+        report.seeds.from,
+        report.seeds.to
+    )
+}
+
+/// Returns the explanation of the table.
+pub fn caption(report: &CompareReport) -> String {
+    format!(
+        "Means per run over {}, ± their {}% interval. An outage is the longest of any client.",
+        count(report.seeds.done, "seed"),
+        report.intervals.level_percent
+    )
+}
+
+/// Returns a row for each variant, with a cell for each of [`HEADS`]. Suggestions are numbered.
+pub fn rows(variants: &VariantComparison) -> Vec<ComparisonRow> {
+    let row = |(rank, row): (usize, &VariantSummary)| ComparisonRow {
+        label: match row.change {
+            Some(_) => format!("{rank}. {}", row.label),
+            None => row.label.clone(),
+        },
+        cells: COLUMNS.map(|it| cell(it, row.figure(it))).to_vec(),
+        values: (COLUMNS.map(|it| row.figure(it).map_or(0.0, |it| it.mean))).to_vec(),
+    };
+    variants.rows.iter().enumerate().map(row).collect()
+}
+
+fn cell(metric: Metric, figure: Option<&VariantFigure>) -> String {
+    let Some(figure) = figure else {
+        return "not counted".to_owned();
+    };
+    let margin = (figure.high - figure.mean).max(figure.mean - figure.low);
+    let value = mean(metric.unit(), figure.mean);
+    if margin > 0.0 {
+        format!("{value} ±{}", mean(metric.unit(), margin))
+    } else {
+        value
+    }
+}
+
+/// Returns the label and the edits of the best suggestion, if one is recommended.
+pub fn best(variants: &VariantComparison) -> Option<(&str, &SuggestedChange)> {
+    let row = variants.rows.get(1)?;
+    let change = row.change.as_ref().filter(|change| change.recommended)?;
+    Some((&row.label, change))
+}
+
+/// Returns the answer of `--suggest`.
+pub fn conclusion(variants: &VariantComparison) -> Option<String> {
+    let tried = variants.search.as_ref()?.discarded.len() + variants.rows.len().saturating_sub(1);
+    let changes = count(tried as u64, "change");
+    Some(match best(variants) {
+        Some((_, change)) => format!("Tried {changes}. The best: {}", change.description),
+        None if tried == 0 => "None of the known changes applies to this scenario.".to_owned(),
+        None => format!("Tried {changes}. None has a clear gain."),
+    })
+}
+
+/// Returns the sentences that compare the variant at `index` with the baseline. `verbose` covers
+/// every metric, and adds the interval of each difference.
+pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<String> {
+    let (first, row) = (&variants.rows[0], &variants.rows[index]);
+    let metrics = if verbose {
+        Metric::ALL.to_vec()
+    } else {
+        [&COLUMNS[..], &SIDE_EFFECTS].concat()
+    };
+    let describe = |metric: Metric| {
+        let (before, after) = (first.figure(metric)?, row.figure(metric)?);
+        let [from, to] = [before, after].map(|it| mean(metric.unit(), it.mean));
+        let interval = (after.against_first.filter(|_| verbose))
+            .map_or_else(String::new, |it| format!(" ({})", difference(metric, it)));
+        Some(format!("{} {from} to {to}{interval}", name(metric)))
+    };
+    let list = |heading: &str, effect: VariantEffect, among: &[Metric]| {
+        let affected = among.iter().filter(|it| row.effect(**it) == Some(effect));
+        let items: Vec<String> = affected.filter_map(|it| describe(*it)).collect();
+        (!items.is_empty()).then(|| format!("{heading}: {}.", items.join(", ")))
+    };
+    let change = row.change.as_ref();
+    let higher = change.map_or("Higher", |_| "Measured cost");
+    let uncertain = if verbose { &metrics[..] } else { &COLUMNS };
+    let mut effects: Vec<String> = [
+        list("Lower", VariantEffect::Lower, &metrics),
+        list(higher, VariantEffect::Higher, &metrics),
+        list("Within noise", VariantEffect::WithinNoise, uncertain),
+    ]
+    .into_iter()
+    .flatten()
+    .collect();
+    if effects.is_empty() {
+        effects.push(format!("No difference from {}.", first.label));
+    }
+    if let Some(change) = change {
+        effects.insert(0, change.description.clone());
+        effects.push(format!("Cost: {}", change.cost));
+        if !change.recommended {
+            effects.push("Not recommended: no clear gain outweighs its cost.".to_owned());
+        }
+    }
+    effects
+}
+
+/// Returns a sentence for each reason why changes were not ranked.
+pub fn discarded(variants: &VariantComparison) -> Vec<String> {
+    let all = variants.search.iter().flat_map(|it| &it.discarded);
+    let reasons: BTreeSet<&str> = all.clone().map(|it| it.reason.as_str()).collect();
+    let sentence = |reason: &str| {
+        let changes = all.clone().filter(|it| it.reason == reason);
+        let labels: Vec<&str> = changes.map(|it| it.label.as_str()).collect();
+        format!("Not ranked ({reason}): {}.", labels.join("; "))
+    };
+    reasons.into_iter().map(sentence).collect()
+}
+
+/// Returns the instructions that apply `change`: sentences, each with the lines to copy.
+pub fn instructions(
+    report: &CompareReport,
+    change: &SuggestedChange,
+) -> Vec<(String, Vec<String>)> {
+    // From the end, so that an edit does not shift the indices of those that remain.
+    let edits = change.timeline.iter().rev().map(|edit| {
+        let mut lines: Vec<String> = edit.steps.iter().map(|step| format!("{step},")).collect();
+        lines.last_mut().map(String::pop);
+        (format!("Replace timeline[{}] with:", edit.index), lines)
+    });
+    let mut instructions: Vec<(String, Vec<String>)> = edits.collect();
+    if let Some(baseline) = report.scenarios.first()
+        && let Some(column) = baseline.behaviours.first()
+    {
+        let overrides = [&baseline.overrides[..], &change.overrides].concat();
+        let command = format!(
+            "rebound run {} --seed {} {}",
+            scenario_arguments(&baseline.scenario_path, &overrides),
+            shell_word(&report.seeds.from),
+            behaviour_options(&column.behaviour)
+        );
+        let run = if instructions.is_empty() {
+            "Run:"
+        } else {
+            "Then run:"
+        };
+        instructions.push((run.to_owned(), vec![command]));
+    }
+    instructions
+}
+
+/// Returns the reasons to doubt the figures: steps without effect, unfinished runs, and rules that
+/// were never validated.
+pub fn caveats(report: &CompareReport, variants: &VariantComparison) -> Vec<String> {
+    let mut caveats = Vec::new();
+    for (scenario, row) in report.scenarios.iter().zip(&variants.rows) {
+        let Some(column) = scenario.behaviours.first() else {
+            continue;
+        };
+        if let Some(step) = column.steps.iter().find(|step| step.failed > 0) {
+            caveats.push(format!(
+                "{}: timeline[{}] ({}) did not take effect in {}. {}",
+                row.label,
+                step.index,
+                step.action,
+                count(step.failed, "run"),
+                step.example.as_ref().map_or("", |it| &it.reason)
+            ));
+        } else if column.verdicts.inconclusive > 0 {
+            let runs = count(column.verdicts.inconclusive, "inconclusive run");
+            caveats.push(format!("{}: the figures include {runs}.", row.label));
+        }
+        let rules = column.not_compared.as_deref();
+        let rules = rules.map(|what| format!("{}.", unvalidated(what)));
+        let unmentioned = rules.filter(|it| !caveats.contains(it));
+        caveats.extend(unmentioned);
+    }
+    caveats
+}

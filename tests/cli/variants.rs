@@ -1,0 +1,122 @@
+//! End-to-end tests of `rebound compare` on several files, with `--vary` and with `--suggest`.
+
+use serde_json::{Value, json};
+
+use crate::commands::assert_valid;
+use crate::program::{CLEAN, Lab};
+
+const FILE: &str = "drill.json";
+
+/// Returns a Sentinel failover whose clients keep writing to the old primary for five seconds.
+fn drill() -> Value {
+    json!({
+        "name": "<b>drill</b>",
+        "behaviour": "8.1",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "sentinel": {"version": "8.1"},
+        "clients": [{
+            "name": "app",
+            "count": 2,
+            "policy": "lettuce-sentinel",
+            "workload": {"pace": {"closed": {"workers": 1, "think": "500ms"}}}
+        }],
+        "phases": {"faults_until": "20s", "load_until": "30s"},
+        "timeline": [{"at": "2s", "do": {"sentinel": {"failover": "classic"}}}]
+    })
+}
+
+fn lab() -> Lab {
+    let lab = Lab::new();
+    lab.write(FILE, &drill().to_string());
+    lab
+}
+
+#[test]
+fn the_suggested_pause_saves_the_lost_writes_when_it_is_applied() {
+    let lab = lab();
+    let (code, report) = lab.json(&["compare", FILE, "--suggest", "--seeds", "0..5"]);
+    assert_valid(&lab, "compare", &report);
+    assert_eq!(code, 0);
+    let rows = report["variants"]["rows"].as_array().expect("rows");
+    let pause = rows
+        .iter()
+        .find(|row| row["label"] == "pause first, disconnect later");
+    let pause = pause.expect("the pause");
+    assert_eq!(pause["change"]["recommended"], true);
+    assert_eq!(pause["figures"]["lost-writes"]["effect"], "lower");
+
+    let mut paused = drill();
+    paused["timeline"] = pause["change"]["timeline"][0]["steps"].clone();
+    lab.write("paused.json", &paused.to_string());
+    let (_, files) = lab.json(&["compare", FILE, "paused.json", "--seeds", "0..5"]);
+    let row = &files["variants"]["rows"][1];
+    assert_eq!(row["label"], "paused.json");
+    assert_eq!(row["figures"], pause["figures"]);
+    assert_eq!(row["figures"]["lost-writes"]["mean"], 0.0);
+    assert_eq!(row["steps"][0]["at_ns"], 1_900_000_000_u64);
+}
+
+#[test]
+fn a_varied_value_gives_the_run_of_set_with_any_number_of_threads() {
+    let lab = lab();
+    let vary = |jobs| {
+        let fixed = ["compare", FILE, "--vary", "sentinel.on_switch=5s,0s"];
+        lab.json(&[&fixed[..], &["--seeds", "3..4", "--jobs", jobs]].concat())
+            .1
+    };
+    let report = vary("1");
+    assert_eq!(report, vary("3"));
+    let set = ["run", FILE, "--seed", "3", "--set", "sentinel.on_switch=0s"];
+    let lost = |row: usize| &report["variants"]["rows"][row]["figures"]["lost-writes"];
+    assert_eq!(
+        lost(1)["mean"].as_f64(),
+        lab.json(&set).1["writes"]["lost"].as_f64()
+    );
+    assert_ne!(lost(1)["mean"], lost(0)["mean"]);
+    assert_eq!(lost(1)["effect"], "within-noise", "one seed proves nothing");
+}
+
+#[test]
+fn options_that_cannot_apply_are_refused() {
+    let lab = lab();
+    for (options, part) in [
+        ("", "needs --seeds"),
+        ("--suggest --seeds 0..2", "expected 5 to 1000 seeds"),
+        ("--suggest --vary hz=1,2", "cannot be used with"),
+        ("--suggest --behaviours 8.1,9.1", "runs under one version"),
+        ("--suggest --seeds 5 --resume state", "keeps no checkpoint"),
+        (&format!("{CLEAN} --vary hz=1,2"), "changes one scenario"),
+        ("--vary hz=1", "at least two values"),
+        ("--vary hz=1,,2", "value 2 is empty"),
+        ("--vary repl-timout=1,2", "--vary: the model has no setting"),
+        ("--vary requirepass=secret,hush", "value 2 repeats"),
+        (
+            "--vary behaviour=8.1,9.1 --behaviours 9.0",
+            "changes the version",
+        ),
+        ("--suggest --html same --summary same", "both name"),
+    ] {
+        let arguments = ["compare", FILE]
+            .into_iter()
+            .chain(options.split_whitespace());
+        let ended = lab.run(&arguments.collect::<Vec<_>>());
+        assert_eq!(ended.code, 2, "{options}");
+        assert!(ended.stderr.contains(part), "{options}: {}", ended.stderr);
+        assert!(!ended.stderr.contains("secret"), "{}", ended.stderr);
+    }
+}
+
+#[test]
+fn bisect_points_to_suggest_if_nothing_fixes_a_finding() {
+    let lab = lab();
+    let ended = lab.run(&["bisect", FILE, "--seed", "1", "--check", "lost-write"]);
+    let hint = "rebound compare drill.json --suggest";
+    assert!(ended.stdout.contains(hint), "{}", ended.stdout);
+
+    let mut real_only = drill();
+    real_only["timeline"][0]["do"] = json!({"jump_clock": {"node": "a", "forward": "1s"}});
+    lab.write(FILE, &real_only.to_string());
+    let refusal = lab.run(&["bisect", FILE]).stderr;
+    assert!(refusal.contains("timeline[0]"), "{refusal}");
+    assert!(!refusal.contains("--server"), "{refusal}");
+}
