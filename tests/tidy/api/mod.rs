@@ -101,11 +101,10 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
             "variant" | "field" if was_exhaustive.contains(owner) => {
                 let is_new = !released_member(&promised, subject, keyword);
                 let short_owner = owner.rsplit("::").next().unwrap_or(owner);
-                let entry = format!("{short_owner}::{member}`");
-                if is_new && !changelog.contains(&entry) {
+                if is_new && !is_listed(changelog, short_owner, member) {
                     breaks.push(format!(
                         "new {keyword} of an exhaustive type: {subject}; \
-                         if it cannot be avoided, list `{entry} in CHANGELOG.md"
+                         if it cannot be avoided, list `{short_owner}::{member}` in CHANGELOG.md"
                     ));
                 }
             }
@@ -118,6 +117,14 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
     let new_types = exhaustive_new_types.into_iter();
     breaks.extend(new_types.map(|path| format!("new type without #[non_exhaustive]: {path}")));
     breaks
+}
+
+/// Returns whether the changelog has `Owner::member` or `Owner::{other, member}`.
+fn is_listed(changelog: &str, owner: &str, member: &str) -> bool {
+    let spans = changelog.split('`');
+    let lists = spans.filter_map(|span| span.strip_prefix(owner)?.strip_prefix("::"));
+    let mut members = lists.flat_map(|list| list.trim_matches(['{', '}']).split(", "));
+    members.any(|listed| listed == member)
 }
 
 /// Whether a release had this field or variant, of any type.

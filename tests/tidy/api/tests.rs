@@ -107,8 +107,11 @@ fn compatible_changes_pass() {
         ),
         ("Crash,", "Crash, Pause,"),
     ]);
-    let breaks = breaks(&RELEASED, &current, "Added `Fault::Pause`.");
-    assert!(breaks.is_empty(), "{breaks:#?}");
+    for changelog in ["Added `Fault::Pause`.", "Added `Fault::{Other, Pause}`."] {
+        let breaks = breaks(&RELEASED, &current, changelog);
+        assert!(breaks.is_empty(), "{breaks:#?}");
+    }
+    assert!(!breaks(&RELEASED, &current, "Added `Fault::{Other, Paused}`.").is_empty());
 }
 
 #[test]
