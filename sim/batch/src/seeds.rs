@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn bad_ranges_say_what_is_wrong() {
         for (text, part) in [
-            ("10", "expected A..B"),
+            ("ten", "expected A..B"),
             ("a..5", "\"a\" is not a seed"),
             ("1..", "\"\" is not a seed"),
             ("1..=5", "\"=5\" is not a seed"),

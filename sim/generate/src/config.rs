@@ -25,13 +25,14 @@ fn candidates(parameter: Parameter) -> Vec<ConfigSetting> {
     let default = field(parameter, &Config::default()).as_u64();
     let texts: &[&str] = match (unit.as_str(), default) {
         (Some("1ms"), _) => &["500", "1000", "2000", "3000"],
-        // Sizes in bytes.
-        (_, Some(1_000_000..)) => &["16384", "65536"],
+        _ if read(&"16kb").is_some() => &["16kb", "64kb"],
         // Limits on the number of connections.
         (_, Some(1_000..)) => &["12", "40"],
         _ => &["yes", "no", "0", "1", "2", "3", "5"],
     };
-    texts.iter().filter_map(read).collect()
+    // Keywords, save points and buffer limits, each valid for one parameter.
+    let others = ["always", "swapdb", "nosave", "1 5", "replica 64kb 0 0"];
+    texts.iter().chain(&others).filter_map(read).collect()
 }
 
 fn setting(kind: Topology, draw: &mut Draw) -> ConfigSetting {
@@ -63,8 +64,11 @@ pub(crate) fn shared(kind: Topology, draw: &mut Draw) -> Value {
     if kind == Topology::Cluster {
         unless_set("cluster-node-timeout", draw.span(500, 2_000));
     }
-    let kept = draw.one_of(&["none", "last-sync", "last-sync", "everything"]);
+    let kept = draw.one_of(&["none", "last-sync", "last-sync"]);
     unless_set("persistence", kept.to_owned());
+    if draw.once_in(4) {
+        config.entry("appendonly").or_insert(json!(true));
+    }
     Value::Object(config)
 }
 

@@ -1,6 +1,6 @@
 //! Random deployments: topology, server versions, configuration and Sentinel.
 
-use rebound_sim::valkey::{BEHAVIOURS, Behaviour, RedirectLoopGuard};
+use rebound_sim::valkey::{BEHAVIOURS, Behaviour, RedirectLoopGuard, Remedy};
 use serde_json::{Map, Value, json};
 
 use crate::ScenarioBackend;
@@ -163,8 +163,11 @@ fn node(
     let mut overrides = json!({});
     if backend == ScenarioBackend::Model {
         let own = draw.once_in(6).then(|| behaviour(draw));
-        // A client-side remedy cannot be set for one node.
-        if let Some(own) = own.filter(|own| own.client_guard == RedirectLoopGuard::AsLibrary) {
+        // A remedy for clients or Sentinels cannot be set for one node.
+        if let Some(own) = own
+            && own.client_guard == RedirectLoopGuard::AsLibrary
+            && !own.remedies.has(Remedy::ExpireDownReports)
+        {
             overrides["behaviour"] = json!(own.name);
         }
         if draw.once_in(6)

@@ -326,12 +326,14 @@ fn tryagain_and_clusterdown_are_waited_out() {
         )
     };
     let served = vec![CommandOutcome::Served];
-    // A wait and a round trip of a millisecond each time. ioredis first connects to the other
-    // primary. redis-py refreshes its slot map after CLUSTERDOWN, at first over a new connection.
-    assert_eq!(
-        times(ErrorKind::TryAgain, "ioredis-cluster"),
-        (served.clone(), vec![102, 101, 101])
-    );
+    // A wait and a round trip of a millisecond each time. ioredis retries at a random primary,
+    // so it connects once. redis-py refreshes its slot map after CLUSTERDOWN, at first over a new
+    // connection.
+    for error in [ErrorKind::TryAgain, ErrorKind::ClusterDownUnbound] {
+        let (outcome, mut waits) = times(error, "ioredis-cluster");
+        waits.sort_unstable();
+        assert_eq!((outcome, waits), (served.clone(), vec![101, 101, 102]));
+    }
     assert_eq!(
         times(ErrorKind::TryAgain, "redis-py-cluster"),
         (served.clone(), vec![51; 3])
@@ -339,10 +341,6 @@ fn tryagain_and_clusterdown_are_waited_out() {
     assert_eq!(
         times(ErrorKind::ClusterDown, "redis-py-cluster"),
         (served.clone(), vec![253, 252, 252])
-    );
-    assert_eq!(
-        times(ErrorKind::ClusterDownUnbound, "ioredis-cluster"),
-        (served.clone(), vec![102, 101, 101])
     );
     let (outcome, waits) = times(ErrorKind::TryAgain, "go-redis-cluster");
     assert_eq!(outcome, served);
