@@ -83,6 +83,8 @@ const REFUSED: [(&[&str], &str); 9] = [
             "primaryauth",
             "masteruser",
             "primaryuser",
+            "sentinel auth-*",
+            "sentinel sentinel-pass",
             "user",
         ],
         "would lock out the clients; \"requirepass\": true in \"config\" turns on authentication",
