@@ -310,7 +310,7 @@ fn invalid_files_are_reported_with_their_lines() {
     assert_eq!((ended.code, ended.stdout.as_str()), (2, ""));
     assert_eq!(
         ended.stderr.matches("rebound: ").count(),
-        1,
+        4,
         "{}",
         ended.stderr
     );

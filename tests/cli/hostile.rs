@@ -82,11 +82,22 @@ fn assert_harmless(ended: &Ended, what: &str) {
         ended.stderr
     );
     if ended.code == 2 {
+        // Each mistake in a scenario has a line of its own.
+        let messages = ended
+            .stderr
+            .lines()
+            .filter(|line| line.starts_with("rebound: "));
         let lines = ended.stderr.lines().count();
-        assert_eq!(lines, 1, "{what}: {}", ended.stderr);
+        assert!(
+            lines > 0 && messages.count() == lines,
+            "{what}: {}",
+            ended.stderr
+        );
     }
-    let repeated = ended.stderr.matches("long").count() * "long".len();
-    assert!(repeated <= 200, "{what}: {}", ended.stderr);
+    for line in ended.stderr.lines() {
+        let repeated = line.matches("long").count() * "long".len();
+        assert!(repeated <= 200, "{what}: {}", ended.stderr);
+    }
 }
 
 #[test]

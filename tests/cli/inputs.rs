@@ -111,7 +111,7 @@ fn files_that_are_not_scenarios_are_refused() {
     for (arguments, parts) in [
         (
             &["run", "truncated.json"][..],
-            &["truncated.json:", "EOF"][..],
+            &["truncated.json:", "ends too early"][..],
         ),
         (&["run", "empty.json"], &["empty.json", "is empty"]),
         (&["run", "bytes.json"], &["bytes.json", "not UTF-8"]),

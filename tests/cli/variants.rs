@@ -48,7 +48,14 @@ fn the_suggested_pause_saves_the_lost_writes_when_it_is_applied() {
     let mut paused = drill();
     paused["timeline"] = pause["change"]["timeline"][0]["steps"].clone();
     lab.write("paused.json", &paused.to_string());
-    let (_, files) = lab.json(&["compare", FILE, "paused.json", "--seeds", "0..5"]);
+    let (_, files) = lab.json(&[
+        "compare",
+        "--side-by-side",
+        FILE,
+        "paused.json",
+        "--seeds",
+        "0..5",
+    ]);
     let row = &files["variants"]["rows"][1];
     assert_eq!(row["label"], "paused.json");
     assert_eq!(row["figures"], pause["figures"]);

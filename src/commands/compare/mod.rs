@@ -36,7 +36,7 @@ pub const DEFAULT_BEHAVIOURS: &str = "8.0.0-rc1,state-check,pause-first,combined
 #[derive(Args)]
 #[command(mut_arg("seeds", |seeds| seeds.required(false)))]
 pub struct Arguments {
-    /// Scenario files or built-in names; without --behaviours, several are compared with each other
+    /// Scenario files or built-in names
     #[arg(required = true)]
     scenarios: Vec<PathBuf>,
     /// Try the changes that an operator can make, and rank them by their effect
@@ -46,10 +46,13 @@ pub struct Arguments {
     // Clap would quote an invalid value, which may be a password.
     #[arg(long, value_name = "KEY=A,B,…", conflicts_with = "suggest")]
     vary: Option<String>,
+    /// Compare the scenarios with each other; the first is the baseline
+    #[arg(long, conflicts_with_all = ["suggest", "vary"])]
+    side_by_side: bool,
     #[command(flatten)]
     seeds: Option<SeedArguments>,
-    /// The server versions to compare, with any remedies; the first is the baseline [default for
-    /// one scenario: 8.0.0-rc1 and the fixes for its redirect loop]
+    /// The server versions to compare, with any remedies; the first is the baseline [default:
+    /// 8.0.0-rc1 and the fixes for its redirect loop]
     #[arg(
         long,
         value_name = "NAME,…",
@@ -98,10 +101,6 @@ impl Arguments {
         self.suggest || self.vary.is_some()
     }
 
-    fn has_checkpoint(&self) -> bool {
-        (self.seeds.as_ref()).is_some_and(|seeds| seeds.resume.is_some())
-    }
-
     /// Checks that the output files are writable and distinct.
     fn probe(&self) -> Result<(), Failure> {
         self.summary.probe()?;
@@ -145,11 +144,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     let real = real.into_iter().map(|real| real.name.to_owned());
     let mut names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
-    let compares_files = arguments.scenarios.len() > 1
-        && arguments.behaviours.is_empty()
-        && names.len() <= 1
-        && !arguments.has_checkpoint();
-    if arguments.changes_scenario() || compares_files {
+    if arguments.side_by_side && arguments.scenarios.len() < 2 {
+        return Err(Failure::usage(
+            "--side-by-side needs at least two scenarios",
+        ));
+    }
+    if arguments.changes_scenario() || arguments.side_by_side {
         let chosen = names.iter().map(|name| behaviour_named(name.trim()));
         let chosen = chosen.collect::<Result<Vec<_>, Failure>>()?;
         let (report, warnings) = variants::run(arguments, &chosen, out)?;
@@ -170,7 +170,7 @@ fn compare_behaviours(
     let Some(seed_arguments) = &arguments.seeds else {
         return Err(Failure::usage(
             "a comparison of versions needs --seeds A..B; to compare changes to the scenario, use \
-             --suggest or --vary KEY=A,B",
+             --suggest, --vary KEY=A,B or --side-by-side",
         ));
     };
     let (seeds, part_of) = seed_arguments.resolve()?;

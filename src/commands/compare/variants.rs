@@ -1,4 +1,4 @@
-//! Comparisons of scenarios with each other: several files, `--vary` and `--suggest`.
+//! Comparisons of scenarios with each other: `--side-by-side`, `--vary` and `--suggest`.
 
 use std::sync::Arc;
 
@@ -59,7 +59,7 @@ fn check_options(arguments: &Arguments, behaviours: &[&Behaviour]) -> Result<(),
         )
     } else if behaviours.len() > 1 {
         "runs under one version: expected one name in --behaviours, or one --server PATH".to_owned()
-    } else if arguments.has_checkpoint() {
+    } else if (arguments.seeds.as_ref()).is_some_and(|seeds| seeds.resume.is_some()) {
         "keeps no checkpoint: leave out --resume and --shard".to_owned()
     } else if arguments.servers.keeps_logs() {
         "runs each seed several times, so its logs would overwrite each other: use --logs with \

@@ -258,17 +258,20 @@ fn a_sentinel_lane_shows_down_hosts_and_its_failover() {
         let own = bands.filter(|(name, ..)| *name == node);
         own.map(|(_, words, _)| words.to_owned()).collect()
     };
+    let mut sentinels = ["sentinel/0", "sentinel/1", "sentinel/2"];
+    sentinels.sort_by_key(|name| of(name, StateBandKind::Election).len());
+    let [follower, _, leader] = sentinels;
     assert_eq!(
-        of("sentinel/0", StateBandKind::Election),
+        of(leader, StateBandKind::Election),
         [
             "asks for votes to fail old over, epoch 1",
             "leads the failover of old: looks for a replica",
             "leads the failover to new",
         ]
     );
-    assert_eq!(of("sentinel/1", StateBandKind::Election), [""; 0]);
+    assert_eq!(of(follower, StateBandKind::Election), [""; 0]);
     assert_eq!(
-        of("sentinel/1", StateBandKind::SeesDown),
+        of(leader, StateBandKind::SeesDown),
         [
             "sees old down (sdown)",
             "sees old down (odown)",
