@@ -114,7 +114,7 @@ fn files_that_are_not_scenarios_are_refused() {
             &["truncated.json:", "ends too early"][..],
         ),
         (&["run", "empty.json"], &["empty.json", "is empty"]),
-        (&["run", "bytes.json"], &["bytes.json", "not UTF-8"]),
+        (&["run", "bytes.json"], &["bytes.json", "save it as UTF-8"]),
         (&["run", "huge.json"], &["huge.json", "larger than 16 MiB"]),
         (&["run", "missing.json"], &["missing.json"]),
         (&["run", "."], &["directory"]),

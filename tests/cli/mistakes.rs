@@ -121,7 +121,7 @@ fn mistakes_get_one_message_each() {
             "\"pause-first\"",
         ),
         (
-            &["run", CLEAN, "--behaviour", "redis"],
+            &["run", CLEAN, "--behaviour", "memcached"],
             "behaviours are \"6.2.7\", ",
         ),
         (&["sweep", CLEAN], "--seeds"),

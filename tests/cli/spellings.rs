@@ -88,7 +88,6 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
         "run own/s",
         "sweep own/s --seeds 1",
         "compare own/s --seeds 1",
-        "bisect own/s",
         "explore own/s",
         "mutate own/s",
         "report own/s",
@@ -104,6 +103,9 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
         );
         assert_eq!(ended.code, 2);
     }
+    let ended = lab.shell("rebound bisect own/s --set repl-timout=5");
+    assert!(ended.stderr.contains("bisect runs only the model"));
+    assert_eq!(ended.code, 2);
 }
 
 #[test]
@@ -132,10 +134,10 @@ fn names_stay_text_in_ci_formats() {
     );
     assert_eq!(ended.code, 1, "{}", ended.stderr);
     let annotation = ended
-        .stdout
+        .stderr
         .lines()
         .find(|line| line.starts_with("::error"));
-    assert!(annotation.unwrap().contains("line=15,"), "{}", ended.stdout);
+    assert!(annotation.unwrap().contains("line=15,"), "{}", ended.stderr);
     validators::junit(&lab.read("out.xml"));
     assert_eq!(validators::sarif(&lab.read("out.sarif")).len(), 1);
     for file in ["out.xml", "out.md", "out.html"] {

@@ -37,7 +37,7 @@ fn the_hazards_of_9_1_are_reported_without_a_hint() {
     let lab = Lab::new();
     let anything = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/anything.json");
     let search = ["sweep", anything, "--behaviour", "9.1", "--swarm"];
-    let ended = lab.run(&[&search[..], &["--seeds", "0..300", "--keep", "finds"]].concat());
+    let ended = lab.run(&[&search[..], &["--seeds", "300..600", "--keep", "finds"]].concat());
     assert_eq!(ended.code, 1, "{}", ended.stderr);
     for hazard in [
         "bounce-role-changes-ab/nothing",

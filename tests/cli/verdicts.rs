@@ -286,6 +286,8 @@ fn a_small_sample_refutes_a_share_or_does_not_judge_it() {
 
 #[test]
 fn surprising_combinations_get_a_warning_that_names_the_fix() {
+    let mut unverified = case("sentinel-undoes-failover");
+    unverified["clients"][0]["policy"] = json!("redis-rs-sentinel");
     let mut lettuce = case("lettuce-ignores-sentinel");
     lettuce["clients"][0]["count"] = json!(2);
     for (scenario, parts) in [
@@ -305,10 +307,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
             case("orphaned-replicas"),
             ["7.0.15 is simulated as 7.2.7", "rebound behaviours"],
         ),
-        (
-            case("sentinel-undoes-failover"),
-            ["nobody looked up", "dial_timeout"],
-        ),
+        (unverified, ["nobody looked up", "dial_timeout"]),
     ] {
         assert_says(&run(&scenario).stdout, usize::MAX, &parts);
     }
@@ -429,7 +428,7 @@ fn findings_name_the_events_that_explain_them() {
     }));
     #[rustfmt::skip]
     let cases = [
-        (case("sentinel-undoes-failover"), "two-primaries", ["ran FAILOVER on r1 at 2.0", "Sentinel selected r2 for promotion at 35."]),
+        (case("sentinel-undoes-failover"), "two-primaries", ["ran FAILOVER on r1 at 2.0", "Sentinel selected r2 for promotion at 34."]),
         (case("no-good-replica"), "no-primary", ["+reset-master", "-failover-abort-no-good-slave"]),
         (case("stays-at-old-primary"), "error-surfaced", ["from a.", "a was demoted to a replica of b"]),
         (case("one-shard-down"), "error-surfaced", ["a2 started a manual failover", "a2 won the election"]),

@@ -6,8 +6,9 @@ use crate::ScenarioBackend;
 use crate::config;
 use crate::draw::Draw;
 use crate::network::ends;
-use crate::servers::{RandomServers, Topology};
+use crate::servers::RandomServers;
 use crate::times::RunPhaseTimes;
+use crate::topology::Topology;
 
 /// Returns a timeline: nearly always a command that starts a failover, and some items that disturb
 /// it.

@@ -4,7 +4,8 @@ use rebound_sim::client::PRESETS;
 use serde_json::{Map, Value, json};
 
 use crate::draw::Draw;
-use crate::servers::{RandomServers, Topology};
+use crate::servers::RandomServers;
+use crate::topology::Topology;
 
 /// Returns one to three groups of one to four clients.
 pub(crate) fn groups(servers: &RandomServers, draw: &mut Draw) -> Value {

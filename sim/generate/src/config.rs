@@ -5,7 +5,7 @@ use rebound_sim::valkey::{Config, ConfigSetting, Parameter};
 use serde_json::{Map, Value, json};
 
 use crate::draw::Draw;
-use crate::servers::Topology;
+use crate::topology::Topology;
 
 /// Returns the value of `parameter` in `config`, as a scenario writes it.
 fn field(parameter: Parameter, config: &Config) -> Value {

@@ -29,6 +29,7 @@ mod smallest;
 mod stress;
 pub mod swarm;
 mod times;
+mod topology;
 
 use rebound_sim::results::CheckId;
 use serde_json::{Value, json};

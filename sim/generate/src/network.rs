@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
 use crate::draw::Draw;
-use crate::servers::{RandomServers, Topology};
+use crate::servers::RandomServers;
+use crate::topology::Topology;
 
 /// Returns latencies and loss rates, for half of all scenarios.
 pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value> {

@@ -5,15 +5,7 @@ use serde_json::{Map, Value, json};
 
 use crate::ScenarioBackend;
 use crate::draw::Draw;
-
-/// The kind of deployment.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(crate) enum Topology {
-    Standalone,
-    Cluster,
-    /// Standalone servers with Sentinel.
-    Sentinel,
-}
+use crate::topology::Topology;
 
 /// A node. `replica_of` is the index of its primary.
 pub(crate) struct RandomNode {

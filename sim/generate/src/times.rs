@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
 use crate::draw::Draw;
-use crate::servers::{RandomServers, Topology};
+use crate::servers::RandomServers;
+use crate::topology::Topology;
 
 /// The phases of a run, in milliseconds.
 #[derive(Copy, Clone)]

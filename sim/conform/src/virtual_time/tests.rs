@@ -79,7 +79,8 @@ fn a_model_agrees_with_itself_and_the_warm_up_is_not_measured() {
 
 #[test]
 fn real_runs_are_spent_only_on_suspicious_samples() {
-    let every = |period: u64| move |n: u64| with(MetricUnit::Events, (n % period == 0).into());
+    let every =
+        |period: u64| move |n: u64| with(MetricUnit::Events, (n.is_multiple_of(period)).into());
     let never = |_| RunMetrics::default();
     let (full, screening) = (SequentialTest::at_least(1), SequentialTest::screening());
     let result = |compared: DistributionComparison| (compared.real_runs, compared.differs());

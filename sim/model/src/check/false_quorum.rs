@@ -49,10 +49,6 @@ impl Check for FalseQuorum {
     }
 
     #[cold]
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "few events concern the quorum"
-    )]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let Event::Sentinel {
             by, what, about, ..

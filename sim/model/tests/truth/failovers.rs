@@ -4,7 +4,7 @@ use rebound_sim::results::CheckId;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    ClusterEvent, FailoverEnd, LinkState, ManualFailoverEnd, Reply, Role, ServerEvent,
+    ClusterEvent, FailoverEnd, LinkState, ManualFailoverEnd, ProcessEvent, Reply, Role, ServerEvent,
 };
 
 use crate::truth::claims::Claim;
@@ -44,7 +44,7 @@ pub const SENTENCES: &[Sentence] = &[
     }),
     (
         ANY,
-        r"Sentinel (?:(?:considered|marked|started a failover of|selected|turned) (?P<a>[^ ]+)(?: down, without a quorum,| down| for promotion| into a replica)?|found no replica to promote and aborted|elected no leader and aborted|timed out and aborted the failover|was reset and forgot the replicas) at {t} \({e} on {s}\)\.",
+        r"Sentinel (?:(?:considered|marked|started a failover of|selected|turned|stopped monitoring) (?P<a>[^ ]+)(?: down, without a quorum,| down| for promotion| into a replica)?|found no replica to promote and aborted|elected no leader and aborted|timed out and aborted the failover|was reset and forgot the replicas) at {t} \({e} on {s}\)\.",
         |c| {
             Some(c.seen.at(c.text("t"), |event| {
                 matches!(*event, Event::Sentinel { by, what, about: InstanceId::Node(node), .. }
@@ -83,6 +83,19 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::OrphanedReplica],
+        r"{a} still follows {b}, at an address that it has left\. The primary was {p} from {t} to the end of the run\.",
+        |c| {
+            let followed = c.node("b")?;
+            let moved = c.seen.events().any(|(_, event)| {
+                matches!(event, Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { .. })) if *node == followed)
+            });
+            let (since, role) = c.seen.since(c.node("p")?, c.seen.end)?;
+            let was_primary = role == Some(Role::Primary) && since.0 <= c.finding.at_ns;
+            Some(moved && was_primary && c.last_link()?.1 != LinkState::Up)
+        },
+    ),
+    (
+        &[CheckId::OrphanedReplica],
         r"{a} still follows {b}, which is not running\. The primary was {p} from {t} to the end of the run\.",
         |c| {
             let at_end = |node| c.seen.standing(node, c.seen.end, true);
@@ -103,6 +116,37 @@ pub const SENTENCES: &[Sentence] = &[
             });
             let (primary, link) = c.last_link()?;
             Some(primary == c.text("b") && link != LinkState::Up && !came_up)
+        },
+    ),
+    (
+        &[CheckId::OrphanedReplica],
+        r"It cannot load snapshots of RDB version {n}\.",
+        |c| {
+            let replica = c.seen.node(c.finding.why.split(' ').next()?)?;
+            let rdb_version = u8::try_from(c.number("n")?).ok()?;
+            let rejection = ProcessEvent::SnapshotRejected { rdb_version };
+            Some(c.seen.events().any(|(_, event)| {
+                matches!(*event, Event::Node(node, ServerEvent::Process(what)) if node == replica && what == rejection)
+            }))
+        },
+    ),
+    (
+        &[CheckId::OrphanedReplica],
+        r"It started at least {n} full resyncs without a fault between them\.",
+        |c| {
+            let replica = c.seen.node(c.finding.why.split(' ').next()?)?;
+            let (mut resyncs, mut previous) = (0, LinkState::None);
+            for (_, event) in c.seen.events() {
+                if matches!(event, Event::Fault { .. }) {
+                    resyncs = 0;
+                } else if let Event::Node(node, ServerEvent::Role { link, .. }) = *event
+                    && node == replica
+                {
+                    resyncs += u64::from(link == LinkState::Sync && previous != link);
+                    previous = link;
+                }
+            }
+            Some(resyncs >= c.number("n")?)
         },
     ),
 ];

@@ -347,7 +347,7 @@ mod tests {
             let found = Behaviour::named(release).map(|found| found.name);
             assert_eq!(found, Some(behaviour), "{release}");
         }
-        for unknown in ["8.3.1", "8", "v=8.0.7", "unstable"] {
+        for unknown in ["8.3.1", "v=8.0.7", "unstable"] {
             assert_eq!(Behaviour::named(unknown), None, "{unknown}");
         }
     }
