@@ -204,7 +204,7 @@ fn mistakes_get_one_message_each() {
         (&["compare", "--seeds", "0..2"], "SCENARIOS"),
         (&["check", "--scenarios", "nowhere"], "nowhere"),
         (&["check", "--seeds-per-scenario", "0"], "0"),
-        (&["behaviours", "--behaviour", "9"], "no behaviour \"9\""),
+        (&["behaviours", "--behaviour", "5"], "no behaviour \"5\""),
         (&["schema", "everything"], "everything"),
         (&["completions", "tcsh"], "tcsh"),
     ] {

@@ -13,7 +13,11 @@ const LIBRARY: &str = "reports/scenarios.md";
 fn the_library_page_has_every_scenario() {
     let files = sources("json");
     let files = names(&files, "scenarios/", ".json");
-    let files = files.into_iter().filter(|name| *name != "regressions");
+    // The report shows runs of the model, which cannot perform `send`.
+    let is_modelled = |name: &str| !read(&format!("scenarios/{name}.json")).contains("\"send\":");
+    let files = files
+        .into_iter()
+        .filter(|name| *name != "regressions" && is_modelled(name));
     assert_none(library(&read(LIBRARY), &files.collect()));
 }
 

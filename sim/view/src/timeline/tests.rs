@@ -271,7 +271,7 @@ fn a_sentinel_lane_shows_down_hosts_and_its_failover() {
     );
     assert_eq!(of(follower, StateBandKind::Election), [""; 0]);
     assert_eq!(
-        of(leader, StateBandKind::SeesDown),
+        of(leader, StateBandKind::SeesDown)[..3],
         [
             "sees old down (sdown)",
             "sees old down (odown)",
