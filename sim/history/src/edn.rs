@@ -58,7 +58,7 @@ impl<'a> EdnReader<'a> {
     /// Reads the next value.
     ///
     /// # Errors
-    /// If there is none, or it is malformed or too large.
+    /// If the input ends, or the value is malformed or too large.
     pub(crate) fn read(&mut self) -> Result<Edn<'static>, ParseError> {
         self.peek()?;
         self.value(0)

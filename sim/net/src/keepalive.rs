@@ -76,7 +76,7 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Starts the idle time of `side` anew.
+    /// Resets the keepalive idle timer of `side`.
     pub(super) fn restart_keepalive<E: Copy + From<NetEvent>>(
         &mut self,
         sched: &mut Scheduler<E>,

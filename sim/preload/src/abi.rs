@@ -84,7 +84,7 @@ impl HandOffFutex {
         self.0.swap(Self::GRANTED, Release) == Self::SLEEPING
     }
 
-    /// Consumes a grant. If there is none, returns `false`, and the caller must sleep and retry.
+    /// Consumes a pending grant. On `false`, the caller must wait on the futex and retry.
     #[must_use]
     pub fn try_take(&self) -> bool {
         let granted = self.0.swap(Self::SLEEPING, Acquire) == Self::GRANTED;

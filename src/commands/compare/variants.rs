@@ -50,7 +50,7 @@ fn check_options(arguments: &Arguments, behaviours: &[&Behaviour]) -> Result<(),
     let mode = match (&arguments.vary, arguments.suggest) {
         (Some(_), _) => "--vary",
         (None, true) => "--suggest",
-        (None, false) => "a comparison of files",
+        (None, false) => "--side-by-side",
     };
     let problem = if arguments.changes_scenario() && arguments.scenarios.len() > 1 {
         format!(

@@ -190,7 +190,7 @@ impl Normalization {
     }
 }
 
-/// Returns whether `text` is a password, and not a way to write that there is none.
+/// Returns whether `text` sets a password. An empty string, `no` and `false` do not.
 pub(super) fn sets_password(text: &str) -> bool {
     !["", "\"\"", "''", "no", "false"].contains(&&*text.to_ascii_lowercase())
 }

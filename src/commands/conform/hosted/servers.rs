@@ -64,8 +64,8 @@ impl HostedServers {
 
     /// Returns the real servers for `plan`, with `server` as the default binary.
     ///
-    /// A node with its own `behaviour` gets the first binary of that version. If there is none, the
-    /// field is removed from `plan` and returned as left out.
+    /// A node with its own `behaviour` gets the first binary of that version. If no binary has
+    /// that version, the field is removed from `plan` and reported as ignored.
     pub(super) fn assign(
         &self,
         server: usize,

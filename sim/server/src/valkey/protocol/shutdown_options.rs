@@ -26,7 +26,7 @@ impl Shutdown {
         [nosave, save, now, force, safe, failover]
     }
 
-    /// Sets the option named `word`, in any case. Returns `false` if there is none.
+    /// Sets the option named `word`, ignoring case. Returns `false` for an unknown option.
     pub(super) fn set(&mut self, word: &str) -> bool {
         let mut options = Shutdown::OPTIONS.into_iter().zip(self.flags());
         let found = options.find(|(name, _)| name.eq_ignore_ascii_case(word));
