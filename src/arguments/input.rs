@@ -154,7 +154,7 @@ fn recognise(bytes: &[u8]) -> Result<ReportInput, String> {
             "has {} as \"schema\": {EXPECTED}",
             describe_type(other)
         )),
-        None if ["nodes", "clients"]
+        None if ["nodes", "cluster", "clients"]
             .iter()
             .any(|key| object.contains_key(*key)) =>
         {

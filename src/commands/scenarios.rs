@@ -69,7 +69,7 @@ enum ScenarioTopic {
 
 impl ScenarioTopic {
     fn of(plan: &Plan) -> ScenarioTopic {
-        let actions = || plan.timeline.iter().map(|item| &item.action);
+        let actions = || plan.timeline.iter().flat_map(|item| item.action.parts());
         let sends =
             |wanted: fn(&Command) -> bool| actions().flat_map(TimelineAction::commands).any(wanted);
         if plan.cluster.is_some() {

@@ -40,10 +40,10 @@ const SENTINEL: &str = "port 26379\n\
 fn cluster_nodes(shards: u32) -> String {
     let shard = |n: u32| {
         let (first, last) = (16_384 * n / shards, 16_384 * (n + 1) / shards - 1);
-        let replica = n + 100;
+        let (replica, net) = (n + 10_000, format!("10.{}.{}", n / 256, n % 256));
         format!(
-            "{replica:040x} 10.0.{n}.2:6379@16379,host-{n} slave {n:040x} 0 0 1 connected\n\
-             {n:040x} 10.0.{n}.1:6379@16379 master - 0 0 1 connected {first}-{last}\n"
+            "{replica:040x} {net}.2:6379@16379,host-{n} slave {n:040x} 0 0 1 connected\n\
+             {n:040x} {net}.1:6379@16379 master - 0 0 1 connected {first}-{last}\n"
         )
     };
     (0..shards).rev().map(shard).collect()
@@ -185,6 +185,10 @@ fn a_cluster_keeps_its_slots_or_as_many_whole_shards_as_fit() {
     assert_eq!(small["clients"][0]["policy"], "go-redis-cluster");
     assert_eq!(small["nodes"][0]["slots"], json!(["0-5460"]));
     assert_eq!(small["nodes"][1]["replica_of"], "10.0.0.1:6379");
+    lab.write("production", &cluster_nodes(50));
+    let production = &init(&lab, "production")["scenario"];
+    assert_eq!(names(production).len(), 100);
+    assert_eq!(production["nodes"][98]["slots"], json!(["16056-16383"]));
     let shards = rebound_sim::scenario::MAX_NODES as u32 / 2;
     lab.write(
         "large",

@@ -10,8 +10,8 @@ use rebound_server::valkey::Addr;
 
 /// The limit on a client's open commands, so that batch indexes fit in 16 bits.
 const MAX_OPEN: u32 = 32_768;
-/// The limit on nodes, so that a set of nodes fits in a `u64`.
-const MAX_NODES: u16 = 64;
+/// The limit on nodes, which is that of a scenario.
+const MAX_NODES: u16 = 2_000;
 
 /// A validated policy and workload, with the layout of the servers.
 #[derive(Clone, Debug)]

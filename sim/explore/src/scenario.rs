@@ -58,6 +58,8 @@ pub(crate) const MAX_WRITES: u32 = u64::BITS;
 /// The maximum number of command sequences per client. Each is a separate step from the initial
 /// state.
 const MAX_PROGRAMS: u64 = 10_000;
+/// Connections are numbered with 8 bits, and each node multiplies the number of states.
+const MAX_NODES: usize = 16;
 
 impl UntimedScenario {
     /// Prepares `plan` for exploration under `behaviour`.
@@ -80,6 +82,16 @@ impl UntimedScenario {
         }
         if plan.sentinel.is_some() {
             return whole("Sentinels");
+        }
+        if (plan.timeline.iter()).any(|item| matches!(item.action, TimelineAction::Zone(..))) {
+            return whole("a step on a zone");
+        }
+        if plan.nodes.len() > MAX_NODES {
+            return Err(format!(
+                "{} has {} nodes: explore supports at most {MAX_NODES}",
+                plan.name,
+                plan.nodes.len()
+            ));
         }
         if !plan.names.is_empty() {
             return whole("entries in \"names\"");
@@ -194,6 +206,7 @@ fn scripted_steps(action: &TimelineAction) -> Option<Vec<ScriptedStep>> {
         | TimelineAction::RestartWith(..)
         | TimelineAction::Terminate(..)
         | TimelineAction::Wait
+        | TimelineAction::Zone(..)
         | TimelineAction::JumpClock(..)
         | TimelineAction::Send(..)
         | TimelineAction::Sentinel(..)

@@ -11,3 +11,4 @@ mod scenarios;
 mod sentinels;
 mod truth;
 mod world;
+mod zones;

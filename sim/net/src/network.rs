@@ -89,6 +89,19 @@ impl<M: Copy> Network<M> {
         self.paths.assign(path, forward, backward);
     }
 
+    /// Declares that each of these servers connects to all the others. The paths from one of them to
+    /// the others then share their random streams, in whose names `name` stands for the destination.
+    /// That takes a few hundred bytes per host instead of per pair.
+    ///
+    /// Call this before the first connection. It is meant for more than 48 servers: the streams of
+    /// fewer are registered already.
+    pub fn set_mesh(&mut self, hosts: std::ops::Range<u32>, name: &str) {
+        const OTHER_CONNECTIONS: usize = 1 << 16;
+        self.connections
+            .reserve_exact(hosts.len().pow(2) + OTHER_CONNECTIONS);
+        self.paths.mesh = (hosts, name.to_owned());
+    }
+
     /// Starts a new run without connections or faults, in which every server listens.
     ///
     /// Allocations, profiles and streams are kept. The scheduler must be reset too.
@@ -129,9 +142,13 @@ impl<M: Copy> Network<M> {
     pub fn memory(&self) -> u64 {
         const DRAWS: u64 = 2 * 512;
         let connections = self.used as usize;
-        memory::of_list::<Connection>(connections)
+        // The connections of a mesh have reserved places, and share their streams.
+        let in_mesh = connections.min(self.paths.mesh.0.len().pow(2));
+        let others = connections - in_mesh;
+        (in_mesh * size_of::<Connection>()) as u64
+            + memory::of_list::<Connection>(others)
             + Self::memory_of_messages(self.in_flight as usize)
-            + connections as u64 * DRAWS
+            + others as u64 * DRAWS
     }
 
     /// Returns the bytes that `count` messages in flight take.

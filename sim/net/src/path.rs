@@ -2,6 +2,9 @@
 //!
 //! There is a path from every host to every server, so each is kept small. Faults live in a side
 //! table, with an entry for each path that has had one in this run. Entry zero means no fault.
+//! Random streams live in another, with an entry for each path that has been used.
+
+use std::ops::Range;
 
 use crate::timers::{MAX_LOSSES, losses};
 use crate::types::{ConnId, Direction, HostId, PathProfile};
@@ -14,13 +17,23 @@ pub(super) const NONE: u32 = u32::MAX;
 const DELAYS: [&str; 2] = ["forward-delay", "backward-delay"];
 const LOSSES: [&str; 2] = ["forward-losses", "backward-losses"];
 
-/// An ordered pair of hosts.
-#[derive(Clone)]
-pub(super) struct HostPairPath {
+/// The most servers whose streams are registered before their first use.
+const MAX_EAGER_SERVERS: u32 = 48;
+
+/// The random streams of a path.
+#[derive(Clone, Default)]
+struct PathStreams {
     /// Each direction's delay stream, registered on first use.
     latencies: [Option<StreamId>; 2],
     /// Each direction's loss stream, registered once a loss is possible.
     losses: [Option<StreamId>; 2],
+}
+
+/// An ordered pair of hosts.
+#[derive(Clone)]
+pub(super) struct HostPairPath {
+    /// Its entry in the table of streams, or [`NONE`].
+    streams: u32,
     /// Each direction's profile.
     profiles: [u16; 2],
     /// Its entry in the table of faults.
@@ -88,11 +101,14 @@ pub(super) struct PathTable {
     profiles: Vec<PathProfile>,
     paths: Vec<HostPairPath>,
     faults: Vec<PathFaults>,
+    streams: Vec<PathStreams>,
+    /// The servers that form a full mesh, and their common name.
+    pub mesh: (Range<u32>, String),
 }
 
 impl PathTable {
-    /// Creates the paths from each of `names` to each of the first `servers`. Streams between
-    /// servers are registered at once, and those of clients on first use.
+    /// Creates the paths from each of `names` to each of the first `servers`. Streams between a
+    /// few servers are registered at once, and all others on first use.
     pub fn new(
         names: &[String],
         servers: u32,
@@ -102,8 +118,7 @@ impl PathTable {
         assert!(!profiles.is_empty(), "a network needs a profile");
         assert!(servers as usize <= names.len(), "servers are hosts");
         let path = HostPairPath {
-            latencies: [None; 2],
-            losses: [None; 2],
+            streams: NONE,
             profiles: [0; 2],
             faults: 0,
             first: NONE,
@@ -115,8 +130,15 @@ impl PathTable {
             servers,
             profiles,
             faults: vec![PathFaults::none(NONE)],
+            streams: Vec::new(),
+            mesh: (0..0, String::new()),
         };
-        for path in 0..servers * servers {
+        let eager = if servers <= MAX_EAGER_SERVERS {
+            servers
+        } else {
+            0
+        };
+        for path in 0..eager * eager {
             for direction in Direction::BOTH {
                 paths.register(path, direction, chooser);
             }
@@ -198,7 +220,7 @@ impl PathTable {
         chooser: &mut RandomChooser,
     ) -> PathProperties {
         let index = direction.index();
-        let latencies = self.path(path).latencies[index];
+        let latencies = self.streams_mut(path).latencies[index];
         PathProperties {
             latencies: latencies.unwrap_or_else(|| self.register(path, direction, chooser)),
             profile: self.path(path).profiles[index],
@@ -241,11 +263,11 @@ impl PathTable {
         chooser: &mut RandomChooser,
     ) -> u32 {
         let index = direction.index();
-        let stream = self.paths[path as usize].losses[index].unwrap_or_else(|| {
+        let stream = self.streams_mut(path).losses[index].unwrap_or_else(|| {
             let [_, name] = self.stream_names(path, direction);
             chooser.stream(name)
         });
-        self.paths[path as usize].losses[index] = Some(stream);
+        self.streams_mut(path).losses[index] = Some(stream);
         let topic = ChoiceTopic::from(LOSSES[index])
             .counted_with(DELAYS[index])
             .part_of(conn.number());
@@ -262,14 +284,43 @@ impl PathTable {
     ) -> StreamId {
         let [name, _] = self.stream_names(path, direction);
         let stream = chooser.stream(name);
-        self.paths[path as usize].latencies[direction.index()] = Some(stream);
+        self.streams_mut(path).latencies[direction.index()] = Some(stream);
         stream
+    }
+
+    /// Returns the streams of a path, and allocates their entry if it has none.
+    fn streams_mut(&mut self, path: u32) -> &mut PathStreams {
+        if self.paths[path as usize].streams == NONE {
+            // A host's path to itself holds the streams that its paths in the mesh share.
+            let from = path / self.servers;
+            let holder = if self.is_in_mesh(path) {
+                from * self.servers + from
+            } else {
+                path
+            };
+            let entry = &mut self.paths[holder as usize].streams;
+            if *entry == NONE {
+                *entry = self.streams.len() as u32;
+                self.streams.push(PathStreams::default());
+            }
+            self.paths[path as usize].streams = self.paths[holder as usize].streams;
+        }
+        &mut self.streams[self.paths[path as usize].streams as usize]
+    }
+
+    fn is_in_mesh(&self, path: u32) -> bool {
+        let ends = [path / self.servers, path % self.servers];
+        ends.iter().all(|host| self.mesh.0.contains(host))
     }
 
     /// Returns the names of a direction's delay and loss streams.
     fn stream_names(&self, path: u32, direction: Direction) -> [StreamName; 2] {
         let from = &self.names[(path / self.servers) as usize];
-        let to = &self.names[(path % self.servers) as usize];
+        let to = if self.is_in_mesh(path) {
+            &self.mesh.1
+        } else {
+            &self.names[(path % self.servers) as usize]
+        };
         let way = match direction {
             Direction::Forward => "forward",
             Direction::Backward => "backward",

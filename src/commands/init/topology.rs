@@ -121,9 +121,11 @@ fn replica_names(
 /// Invents a replica's name. A primary such as `db-0.headless` is a pod of a StatefulSet, whose
 /// other pods differ only in the ordinal.
 fn sibling(primary: &str, ordinal: usize) -> String {
+    /// A larger number is more likely a year or a version.
+    const MAX_ORDINAL: usize = 15;
     let (label, domain) = primary.split_at(primary.find(['.', ':']).unwrap_or(primary.len()));
     match label.rsplit_once('-') {
-        Some((set, own)) if own.parse::<usize>().is_ok_and(|own| own < MAX_NODES) => {
+        Some((set, own)) if own.parse::<usize>().is_ok_and(|own| own <= MAX_ORDINAL) => {
             format!("{set}-{ordinal}{domain}")
         }
         Some(_) | None => format!("replica-{}", ordinal + 1),

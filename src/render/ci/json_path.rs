@@ -21,7 +21,7 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
     let faults = faults.map(|(place, spec)| (format!("faults.may[{place}]"), &spec.action, None));
     let entries = timeline.chain(faults);
     let candidates: Vec<(String, Option<Time>)> = entries
-        .filter(|(_, action, _)| can_cause(action, &record.event))
+        .filter(|(_, action, _)| action.parts().iter().any(|it| can_cause(it, &record.event)))
         .map(|(place, _, at)| (place, at))
         .collect();
     let is_end = matches!(record.event, Event::Fault { kind, of, .. } if kind != of);
@@ -77,6 +77,7 @@ fn fault(action: &TimelineAction) -> Option<(FaultKind, Option<NodeId>)> {
         | TimelineAction::RestartWith(..)
         | TimelineAction::Terminate(..)
         | TimelineAction::Wait
+        | TimelineAction::Zone(..)
         | TimelineAction::Point(..)
         | TimelineAction::Sentinel(..)
         | TimelineAction::Send(..)

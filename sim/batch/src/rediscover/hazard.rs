@@ -63,6 +63,7 @@ fn action_kinds(action: &TimelineAction) -> Vec<&'static str> {
         TimelineAction::Operator(_, commands) => {
             return commands.iter().map(command_kind).collect();
         }
+        TimelineAction::Zone(_, parts) => return action_kinds(&parts[0]),
         TimelineAction::JumpClock(..) => "a clock jump",
         TimelineAction::Send(..) => "a raw command",
         TimelineAction::Terminate(..) => "terminate",

@@ -36,7 +36,8 @@ pub(super) struct InFlightCommand {
     pub saw: ReadResult,
     pub hops: u32,
     pub bounces: u32,
-    /// A bit set of the nodes that have redirected this command.
+    /// A bit set of the nodes below ID 64 that have redirected this command. The client's
+    /// `redirectors` has the others.
     pub redirected_by: u64,
     /// The target of the last redirect, if it is a host name, which may resolve to any node.
     pub by_name: Option<Addr>,

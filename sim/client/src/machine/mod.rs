@@ -40,6 +40,7 @@ use crate::tables::batches::{
 };
 use crate::tables::command_index::CommandIndex;
 use crate::tables::pool::{ConnPool, ConnState, ConnectionPurpose};
+use crate::tables::redirectors::RedirectorOverflow;
 use crate::tables::timers::{PendingWakeUps, WorkerTimers};
 use crate::workload::WorkloadPace;
 use rebound_engine::{Duration, Time};
@@ -109,6 +110,7 @@ pub struct Client {
     arrival: Time,
     /// The times of the arrivals that wait because `max_open` commands are open.
     backlog: VecDeque<Time>,
+    redirectors: RedirectorOverflow,
 }
 
 /// A snapshot of an unfinished command.
@@ -224,6 +226,7 @@ impl Client {
             worker_timers: WorkerTimers::default(),
             arrival: Time::NEVER,
             backlog: VecDeque::new(),
+            redirectors: RedirectorOverflow::default(),
             wake_ups: PendingWakeUps::default(),
         }
     }
@@ -255,6 +258,7 @@ impl Client {
             worker_timers,
             arrival,
             backlog,
+            redirectors,
             wake_ups,
         } = self;
         *primary = start;
@@ -281,6 +285,7 @@ impl Client {
         worker_timers.clear();
         *arrival = Time::NEVER;
         backlog.clear();
+        redirectors.clear();
         wake_ups.clear();
     }
 

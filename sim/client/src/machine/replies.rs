@@ -17,7 +17,7 @@ use crate::tables::batches::{AfterBackoffAction, BatchState, BatchWaitReason};
 use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::Time;
 use rebound_server::valkey::{
-    Addr, Command, ErrorKind, NodeId, Redirect, RedirectKind, Reply, StoredValue,
+    Addr, Command, ErrorKind, Redirect, RedirectKind, Reply, StoredValue,
 };
 
 /// The connection on which a reply arrived.
@@ -467,7 +467,6 @@ impl Client {
         let entry = &self.batches.table[usize::from(batch)];
         let node = ctx.addresses.node(source.node);
         let from = node_of(ctx, source.node);
-        let bit = |node: NodeId| 1_u64 << (node.0 % 64);
         let mut most = None;
         for place in &entry.members[entry.first..] {
             let member = &mut self.in_flight[*place as usize];
@@ -481,18 +480,24 @@ impl Client {
                 continue;
             };
             member.hops += 1;
-            let from_bit = node.map_or(0, bit);
+            let redirectors = &mut self.redirectors;
+            if member.hops == 1 {
+                redirectors.forget(*place);
+            }
             // A host name's target is known only once that node replies.
-            let came_back =
-                member.by_name == Some(source.addr) && member.redirected_by & from_bit != 0;
-            member.redirected_by |= from_bit;
+            let came_back = member.by_name == Some(source.addr)
+                && node.is_some_and(|it| redirectors.contains(*place, member.redirected_by, it));
+            if let Some(node) = node {
+                redirectors.insert(*place, &mut member.redirected_by, node);
+            }
             let target = if spec.policy.same_node_only {
                 node
             } else {
                 ctx.addresses.node(to)
             };
             member.by_name = target.is_none().then_some(to);
-            let goes_back = target.is_some_and(|target| member.redirected_by & bit(target) != 0);
+            let goes_back =
+                target.is_some_and(|it| redirectors.contains(*place, member.redirected_by, it));
             let bounce = goes_back || came_back;
             if bounce {
                 member.bounces += 1;

@@ -4,6 +4,7 @@
 pub(crate) mod batches;
 pub(crate) mod command_index;
 pub(crate) mod pool;
+pub(crate) mod redirectors;
 pub(crate) mod slot_cache;
 pub(crate) mod timers;
 mod tournament;

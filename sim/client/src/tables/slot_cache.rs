@@ -13,8 +13,8 @@ pub(crate) struct SlotCache {
     corrected: Vec<(HashSlot, Addr)>,
     /// Shards that have failed over since the last refresh: the old primary and the new one.
     promoted: Vec<(Addr, Addr)>,
-    /// A bit set of the known nodes, by address.
-    known: u64,
+    /// The addresses of the known nodes, sorted.
+    known: Vec<Addr>,
 }
 
 impl SlotCache {
@@ -23,7 +23,8 @@ impl SlotCache {
         self.table = None;
         self.corrected.clear();
         self.promoted.clear();
-        self.known = bit(seed);
+        self.known.clear();
+        self.known.push(seed);
     }
 
     /// Returns true once a slot map has arrived.
@@ -35,8 +36,8 @@ impl SlotCache {
     pub(crate) fn fill(&mut self, table: TopologyId, topologies: &ClusterSlotsReplies) {
         if self.table != Some(table) {
             for range in topologies.get(table) {
-                let nodes = range.replicas.iter().chain([&range.primary]);
-                self.known |= nodes.fold(0, |known, addr| known | bit(*addr));
+                self.learn(range.primary);
+                range.replicas.iter().for_each(|addr| self.learn(*addr));
             }
         }
         self.table = Some(table);
@@ -53,7 +54,13 @@ impl SlotCache {
             Ok(index) => self.corrected[index].1 = to,
             Err(index) => self.corrected.insert(index, (slot, to)),
         }
-        self.known |= bit(to);
+        self.learn(to);
+    }
+
+    fn learn(&mut self, addr: Addr) {
+        if let Err(index) = self.known.binary_search(&addr) {
+            self.known.insert(index, addr);
+        }
     }
 
     /// Treats a `MOVED` to a node of the slot's own shard as a failover. Returns true if `to` is
@@ -123,27 +130,19 @@ impl SlotCache {
 
     /// Returns the number of known nodes.
     pub(crate) fn count(&self) -> u32 {
-        self.known.count_ones()
+        self.known.len() as u32
     }
 
     /// Returns the `n`th known node in address order.
     pub(crate) fn nth(&self, n: u32) -> Addr {
-        let rest = (0..n).fold(self.known, |rest, _| rest & rest.wrapping_sub(1));
-        Addr(rest.trailing_zeros() as u16)
+        self.known[n as usize]
     }
 
     /// Returns the next known node, wrapping around.
     pub(crate) fn after(&self, addr: Addr) -> Addr {
-        let above = self.known & (u64::MAX << addr.0) & !bit(addr);
-        let from = if above == 0 { self.known } else { above };
-        Addr(from.trailing_zeros() as u16)
+        let next = self.known.partition_point(|known| *known <= addr);
+        self.known[next % self.known.len()]
     }
-}
-
-/// Returns an address's bit. Nodes have the lowest addresses and number at most 64, so higher
-/// addresses map to no bit.
-fn bit(addr: Addr) -> u64 {
-    1_u64.checked_shl(u32::from(addr.0)).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -235,12 +234,17 @@ mod tests {
 
     #[test]
     fn known_nodes_wrap_around() {
-        let (_, cache) = three();
+        let (_, mut cache) = three();
         assert_eq!(cache.count(), 6);
         assert_eq!(cache.nth(0), Addr(0));
         assert_eq!(cache.nth(5), Addr(5));
         assert_eq!(cache.after(Addr(0)), Addr(1));
         assert_eq!(cache.after(Addr(5)), Addr(0));
+        cache.correct(HashSlot(0), Addr(1_999));
+        assert_eq!(
+            (cache.after(Addr(5)), cache.nth(6)),
+            (Addr(1_999), Addr(1_999))
+        );
         let mut alone = SlotCache::default();
         alone.clear(Addr(4));
         assert_eq!((alone.nth(0), alone.after(Addr(4))), (Addr(4), Addr(4)));

@@ -82,6 +82,7 @@ fn with_duration(action: &TimelineAction, lasts: Duration) -> TimelineAction {
         | TimelineAction::RestartWith(..)
         | TimelineAction::Terminate(..)
         | TimelineAction::Wait
+        | TimelineAction::Zone(..)
         | TimelineAction::Restart(_)) => other,
     }
 }

@@ -182,6 +182,7 @@ impl LiveTimeline {
             | TimelineAction::RestartWith(..)
             | TimelineAction::Terminate(..)
             | TimelineAction::Wait
+            | TimelineAction::Zone(..)
             | TimelineAction::Slow(..)
             | TimelineAction::HostDown(..)
             | TimelineAction::Send(..)

@@ -150,6 +150,8 @@ fn add_jitter(plan: &mut Plan, (from, to): (HostSelector, HostSelector), by: Dur
         | HostSelector::BusOf(_)
         | HostSelector::Clients
         | HostSelector::Group(_)
+        | HostSelector::Zone(_)
+        | HostSelector::OutsideZone(_)
         | HostSelector::Sentinel(_) => end == whole,
     };
     let is_meant = |path: &PathPlan| part_of(path.from, from) && part_of(path.to, to);

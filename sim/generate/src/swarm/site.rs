@@ -270,7 +270,10 @@ impl InjectionSite<'_> {
         let demotes = if draw.once_in(3) {
             // A careful operator waits for the replicas first. `WAIT` covers only the connection's
             // own writes, hence the `SET`.
-            let wait = format!("WAIT {} 5000", self.plan.nodes.len() - 1);
+            let wait = format!(
+                "WAIT {} 5000",
+                (self.plan.nodes.len() - 1).min(u8::MAX.into())
+            );
             commands(self.name(old), &["SET 999 x", &wait, &follows])
         } else {
             self.run(old, &follows)

@@ -178,6 +178,14 @@ fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<
 
 /// Returns why a scenario cannot run on real servers, if it cannot.
 pub(super) fn obstacle(plan: &Plan) -> Option<String> {
+    /// Each node is a process, and in a cluster it has two connections with every other.
+    const MAX_NODES: usize = 100;
+    if plan.nodes.len() > MAX_NODES {
+        return Some(format!(
+            "it has {} nodes, and the limit is {MAX_NODES}; the model runs it without --server",
+            plan.nodes.len()
+        ));
+    }
     for node in &plan.nodes {
         let config = &node.config;
         for (name, span) in [

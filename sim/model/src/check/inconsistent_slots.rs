@@ -142,15 +142,27 @@ impl<'a> FinalCluster<'a> {
     /// Finds a node that contradicts another one about that node's own slots.
     fn different_owners(&self) -> Option<Inconsistency> {
         let views = &self.views;
-        let mut pairs = views
-            .iter()
-            .flat_map(|one| views.iter().map(move |other| (one, other)));
-        pairs.find_map(|(&(node, own), &(observer, theirs))| {
+        // A large cluster has millions of pairs of nodes, but few distinct tables.
+        let mut distinct: Vec<(&SlotListing, Vec<Option<NodeId>>)> = Vec::new();
+        let mut table_of = |listing: &'a SlotListing| {
+            let known = distinct.iter().position(|(other, _)| *other == listing);
+            known.unwrap_or_else(|| {
+                let owners = self.ranges.iter().map(|it| listed(listing, *it).next());
+                distinct.push((listing, owners.collect()));
+                distinct.len() - 1
+            })
+        };
+        let tables: Vec<usize> = views.iter().map(|(_, it)| table_of(&it.owners)).collect();
+        let all = || views.iter().zip(&tables);
+        let pairs = all().flat_map(|one| all().map(move |other| (one, other)));
+        let mut pairs = pairs.filter(|((_, one), (_, other))| one != other);
+        pairs.find_map(|((&(node, own), &one), (&(observer, theirs), &other))| {
             let both_know =
                 |node: NodeId| own.known.contains(&node) && theirs.known.contains(&node);
             let is_running = |node: NodeId| views.iter().any(|(running, _)| *running == node);
-            self.ranges.iter().find_map(|range| {
-                let [says, heard] = [own, theirs].map(|view| listed(&view.owners, *range).next());
+            let owners = distinct[one].1.iter().zip(&distinct[other].1);
+            let mut differences = self.ranges.iter().zip(owners).filter(|(_, (a, b))| a != b);
+            differences.find_map(|(range, (&says, &heard))| {
                 // Only an owner announces its slots, so nobody can learn of one that is dead.
                 let should_agree = [says, heard].contains(&Some(node))
                     && [says, heard, Some(observer)]
@@ -158,7 +170,7 @@ impl<'a> FinalCluster<'a> {
                         .flatten()
                         .all(both_know)
                     && says.is_none_or(is_running);
-                (says != heard && should_agree).then(|| {
+                should_agree.then(|| {
                     let name = |node: Option<NodeId>| {
                         node.map_or("no node", |node| self.plan.node_name(node))
                     };

@@ -244,6 +244,11 @@ impl ActiveRun<'_> {
             }
             TimelineAction::Terminate(process, grace) => self.terminate(process, grace, sched),
             TimelineAction::Wait => {}
+            TimelineAction::Zone(_, ref parts) => {
+                parts
+                    .iter()
+                    .for_each(|part| self.begin_fault(part, lasts, sched));
+            }
             TimelineAction::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
         }
     }

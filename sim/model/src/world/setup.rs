@@ -23,6 +23,9 @@ use rebound_server::valkey::{
     Server, WriteId,
 };
 
+/// In a larger cluster, the bus connections that a node opens share their random streams.
+const MAX_NODES_WITH_OWN_STREAMS: usize = 32;
+
 /// Returns the client specification of each group, in the plan's order.
 pub fn client_specs(plan: &Plan, guard: RedirectLoopGuard) -> Vec<ClientSpec> {
     let key_space = plan.groups.iter().map(|group| group.workload.keys).max();
@@ -127,7 +130,9 @@ fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
     let paths = &plan.network.paths;
     for (index, path) in paths.iter().enumerate() {
         let same = |later: &PathPlan| (later.from, later.to) == (path.from, path.to);
-        if paths[index + 1..].iter().any(same) {
+        // Every path starts with the first profile.
+        let is_initial = (index, path.forward, path.backward) == (0, 0, 0);
+        if is_initial || paths[index + 1..].iter().any(same) {
             continue;
         }
         let servers = (0..plan.servers()).map(HostId);
@@ -158,6 +163,10 @@ impl WorldState {
             chooser,
         );
         assign_paths(&mut net, &plan, names.len() as u32);
+        if plan.buses().count() > MAX_NODES_WITH_OWN_STREAMS {
+            let first = plan.bus_host(NodeId(0)).0;
+            net.set_mesh(first..first + plan.nodes.len() as u32, "bus");
+        }
         let spec = cluster_spec(&plan);
         let nodes = plan
             .nodes

@@ -82,6 +82,13 @@ impl ActiveRun<'_> {
         let plan = self.state.plan.clone();
         let action = &plan.timeline[usize::from(item)].action;
         self.track_step(usize::from(item), action, sched.now());
+        for part in action.parts() {
+            self.run_action(part, sched);
+        }
+        self.follow_with(item + 1, sched);
+    }
+
+    fn run_action(&mut self, action: &TimelineAction, sched: &mut Scheduler) {
         // Operator actions, unlike faults, still run after the faults have healed.
         if let TimelineAction::Operator(node, commands) = action {
             for command in commands {
@@ -104,7 +111,6 @@ impl ActiveRun<'_> {
         } else {
             self.begin_fault(action, None, sched);
         }
-        self.follow_with(item + 1, sched);
     }
 
     /// Tells the step tracker that a step is due.
@@ -156,6 +162,11 @@ impl ActiveRun<'_> {
                     .then_some(TimelineStepProblem::NotRunning(process))
             }
             TimelineAction::Wait => None,
+            TimelineAction::Zone(_, ref parts) => {
+                let mut obstacles = parts.iter().map(|part| self.obstacle(part, sentinel, now));
+                let first = obstacles.next().flatten();
+                first.filter(|_| obstacles.all(|obstacle| obstacle.is_some()))
+            }
             TimelineAction::RestartWith(process @ InstanceId::Sentinel(id), _) => {
                 (state.recorder.steps.is_running(id))
                     .then_some(TimelineStepProblem::AlreadyRunning(process))

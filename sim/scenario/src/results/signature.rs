@@ -48,8 +48,8 @@ fn hops(finding: &Finding) -> Option<String> {
             nodes.push(&hop.what.node);
             nodes.len() - 1
         });
-        // There are at most 16 nodes, so the letters suffice.
-        letters.push(char::from(b'A' + place as u8).to_string());
+        let letter = ('A'..='Z').nth(place);
+        letters.push(letter.map_or_else(|| format!("N{}", place + 1), String::from));
         if known.is_some() {
             break;
         }

@@ -155,6 +155,7 @@ impl Plan {
             visit: Some(recording),
             ..self.clone()
         };
+        plan.zones.groups = vec![self.zones.of_group(group); clients.len()];
         let stays = |end: &mut HostSelector| {
             if *end == HostSelector::Group(group) {
                 *end = HostSelector::Clients;

@@ -7,6 +7,7 @@ use super::SENTINEL;
 use super::plan::{
     HostSelector, PathFault, Paths, Plan, SentinelAction, SentinelTarget, TimelineAction,
 };
+use super::zones::OUTSIDE;
 use rebound_server::valkey::Addr;
 
 /// Returns the names of a plan's faults in order, such as `crash/old` and `clog/old>new`. A
@@ -45,6 +46,11 @@ fn action_name(plan: &Plan, action: &TimelineAction) -> String {
         TimelineAction::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
         TimelineAction::RestartWith(process, _) => ("restart", plan.names().party(*process)),
         TimelineAction::Terminate(process, _) => ("terminate", plan.names().party(*process)),
+        TimelineAction::Zone(zone, parts) => {
+            let first = action_name(plan, &parts[0]);
+            let kind = first.split('/').next().unwrap_or_default();
+            return format!("{kind}/{}", plan.zones.target(*zone));
+        }
         TimelineAction::Wait => return "wait".to_owned(),
         TimelineAction::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
     };
@@ -97,5 +103,7 @@ fn selector_name(plan: &Plan, selector: HostSelector) -> String {
         HostSelector::Group(group) => plan.groups[group].name.clone(),
         HostSelector::Sentinels => SENTINEL.to_owned(),
         HostSelector::Sentinel(sentinel) => plan.names().sentinel(sentinel),
+        HostSelector::Zone(zone) => plan.zones.target(zone),
+        HostSelector::OutsideZone(zone) => format!("{OUTSIDE}{}", plan.zones.name(zone)),
     }
 }

@@ -43,14 +43,14 @@ pub struct ScenarioFile {
     pub live: bool,
     /// The servers' behaviour: a version, or a version with remedies. Default `8.0.0-rc1`.
     pub behaviour: Option<BehaviourName>,
-    /// The servers: 1 to 16.
+    /// The servers: 1 to 2,000. Optional with `cluster.shards`.
     pub nodes: Vec<NodeSection>,
     /// Allows more than one node without `replica_of`. Default false, since that is mostly a
     /// forgotten `replica_of`.
     #[serde(default)]
     pub allow_several_primaries: bool,
     /// Names that resolve to nodes and can be repointed, such as a DNS name, a Kubernetes Service
-    /// or a load balancer. At most 16.
+    /// or a load balancer. At most 2,000.
     #[serde(default)]
     pub names: Vec<DnsName>,
     /// Makes the servers a cluster; `{}` is enough. Absent for standalone servers.
@@ -107,11 +107,24 @@ pub struct ScenarioFile {
 )]
 #[serde(rename = "Cluster")]
 pub struct ClusterSection {
+    /// Generates this many shards. `shard-7-0` is the primary of shard 7, and `shard-7-1` its first
+    /// replica. An entry of `nodes` with such a name adds its fields to that node.
+    pub shards: Option<u32>,
+    /// With `shards`: the number of replicas of each primary. Default 1.
+    pub replicas: Option<u32>,
+    /// With `shards`: the zones over which the nodes are spread, with replicas in other zones than
+    /// their primary. A list of names, or a number for the names `a`, `b`, `c` and so on.
+    #[schemars(schema_with = "zones_schema")]
+    pub zones: Option<serde_json::Value>,
     /// The number of consecutive keys that share a hash tag, and so a slot: with 10, keys 0 to 9
     /// are `{0}:0` to `{0}:9`. An `MGET` or a transaction may use at most this many. Default 1.
     pub keys_per_tag: Option<u32>,
     /// Allows slots that no node owns at the start. Default false.
     pub uncovered: bool,
+}
+
+fn zones_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"type": ["integer", "array", "null"], "items": {"type": "string"}})
 }
 
 /// A server.
@@ -127,6 +140,8 @@ pub struct NodeSection {
     /// In a cluster, a primary's initial slots and ranges, such as `["0-5460", "7000"]`. If no node
     /// has this field, the slots are divided evenly.
     pub slots: Option<Vec<String>>,
+    /// Its availability zone. Faults and paths call zone `a` `zone/a`. Default: none.
+    pub zone: Option<String>,
     /// Its port. Default 6379.
     pub port: Option<u16>,
     /// In a cluster, the entry of `names` that it announces to clients
@@ -180,10 +195,12 @@ pub struct NetworkSection {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a path, which is an object")]
 pub struct PathSpec {
-    /// The hosts that connect: `all`, `nodes`, `clients`, `sentinel`, a node or a group. A cluster
-    /// also has `bus`, and `NODE@bus` for a node's end of the cluster bus.
+    /// The hosts that connect: `all`, `nodes`, `clients`, `sentinel`, a node, a group,
+    /// `zone/ZONE` or `outside/ZONE`. A cluster also has `bus`, and `NODE@bus` for a node's end of
+    /// the cluster bus.
     pub from: PathEndHosts,
-    /// The hosts that accept: `all`, `nodes` or a node. A cluster also has `bus` and `NODE@bus`.
+    /// The hosts that accept: `all`, `nodes`, a node, `zone/ZONE` or `outside/ZONE`. A cluster also
+    /// has `bus` and `NODE@bus`.
     pub to: PathEndHosts,
     /// One-way delay from `from` to `to`. Default: the network's.
     pub latency: Option<Latency>,
@@ -248,6 +265,8 @@ pub struct ClientGroupSection {
     pub name: String,
     /// The number of clients. Default 1; at most 100,000 in all groups.
     pub count: Option<u32>,
+    /// Their availability zone, for paths and network faults. Default: none.
+    pub zone: Option<String>,
     /// The node or name that they connect to first, or a list that is used in turn. Default: the
     /// first primary. Sentinel-aware clients may name a Sentinel, such as `sentinel/1`, and
     /// otherwise ask `sentinel/0` first.
@@ -465,21 +484,21 @@ pub enum ActionSpec {
     },
     /// A process refuses new connections for a while. Open ones are unaffected.
     Refuse {
-        /// The node.
+        /// The node, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// A process is stopped (SIGSTOP) for a while. Its kernel keeps running.
     Pause {
-        /// The node.
+        /// The node, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// A process is slow for a while.
     Slow {
-        /// The node.
+        /// The node, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The factor: 2 to 1,000,000.
         factor: u32,
@@ -488,7 +507,7 @@ pub enum ActionSpec {
     },
     /// A process dies; its kernel resets its connections.
     Crash {
-        /// The node.
+        /// The node, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The delay until it restarts. Absent for never. Not allowed in a fault, which uses its
         /// `lasts`.
@@ -496,14 +515,14 @@ pub enum ActionSpec {
     },
     /// A machine goes silent, and comes back with its process restarted.
     HostDown {
-        /// The node.
+        /// The node, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// A dead process is started. It accepts connections after `boot`.
     Restart {
-        /// The node or Sentinel.
+        /// The node or Sentinel, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The version that it runs from now on. Default: unchanged.
         behaviour: Option<BehaviourName>,
@@ -514,7 +533,7 @@ pub enum ActionSpec {
     },
     /// A process receives SIGTERM, and SIGKILL if it outlives the grace period.
     Terminate {
-        /// The node or Sentinel.
+        /// The node or Sentinel, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The grace period. Default 30s.
         grace: Option<Duration>,

@@ -92,10 +92,12 @@ impl Plan {
         (self.written["sentinel"]["service"].as_str()).unwrap_or(MONITORED)
     }
 
-    /// Returns the actions of the timeline, then those of the random faults.
+    /// Returns the actions of the timeline, then those of the random faults. An action on a zone
+    /// is replaced by its [parts](TimelineAction::parts).
     pub fn actions(&self) -> impl Iterator<Item = &TimelineAction> {
         let timeline = self.timeline.iter().map(|item| &item.action);
-        timeline.chain(self.faults.specs.iter().map(|fault| &fault.action))
+        let faults = self.faults.specs.iter().map(|fault| &fault.action);
+        timeline.chain(faults).flat_map(TimelineAction::parts)
     }
 
     /// Returns the restarts that change a version or an address.

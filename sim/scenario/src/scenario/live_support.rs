@@ -225,6 +225,7 @@ fn action_obstacle(plan: &Plan, action: &TimelineAction) -> Option<String> {
         TimelineAction::RestartWith(..) => {
             Some("a version or an address changes only in virtual time".to_owned())
         }
+        TimelineAction::Zone(..) => Some("a zone's nodes fail only in virtual time".to_owned()),
         TimelineAction::Terminate(..) => Some("\"terminate\" runs only in virtual time".to_owned()),
         TimelineAction::Sentinel(..) | TimelineAction::Wait => None,
         TimelineAction::Paths(_, PathFault::Loss(_), _) => {

@@ -128,6 +128,7 @@ fn parse_text(whole: &str, file: &str, extent: ErrorExtent) -> Result<Plan, Vec<
     let invalid = match (validate(&document, file, hash), extent) {
         (Ok(plan), _) if errors.is_empty() => return Ok(plan),
         (Ok(_), _) => Vec::new(),
+        (Err(_), _) if spelling.lacks_nodes => Vec::new(),
         (Err(_), ErrorExtent::First) if !errors.is_empty() => Vec::new(),
         (Err(error), ErrorExtent::First) => vec![error.into_inner()],
         (Err(_), ErrorExtent::All) => {

@@ -8,7 +8,9 @@ use super::plan::Plan;
 /// A client with its random streams, without connections and commands.
 const CLIENT: u64 = 2_800;
 /// The state of the path from a host to a server.
-const PATH: u64 = 48;
+const PATH: u64 = 24;
+/// A cluster node's state for one peer: in its table, in `nodes.conf`, and its two links.
+const PEER: u64 = 240;
 /// A connection, with the buffered random draws of its path.
 const CONNECTION: u64 = 1_400;
 /// A pending command, in its client, the network and its server.
@@ -27,7 +29,8 @@ impl Plan {
     pub fn memory_at_start(&self) -> u64 {
         let clients = u64::from(self.clients());
         let paths = u64::from(self.hosts()) * u64::from(self.servers());
-        clients * CLIENT + paths * PATH
+        let peers = (self.buses().count() as u64).pow(2);
+        clients * CLIENT + paths * PATH + peers * PEER
     }
 
     /// Returns the bytes that clients take for `open` pending commands.

@@ -25,9 +25,11 @@ mod replay_command;
 pub mod request;
 mod resolve;
 mod schema;
+mod shards;
 mod string_or_object;
 mod syntax;
 mod validation_status;
+mod zones;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
@@ -57,6 +59,7 @@ pub use replay_command::{replay_command, scenario_arguments};
 pub use resolve::{MAX_NODES, server_config_refusal};
 pub use schema::schema;
 pub use syntax::{SCENARIO_EXTENSIONS, decode_text, position_of, resembles_scenario};
+pub use zones::{ZoneId, ZoneLayout};
 
 #[cfg(test)]
 mod tests;

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::error::FieldError;
 use super::json_path::{join, strip_key};
+use super::shards::{self, NodeOrigins};
 use rebound_server::sentinel::SentinelRelease;
 use rebound_server::text::quoted;
 use rebound_server::valkey::{
@@ -40,6 +41,10 @@ pub(super) struct Normalization {
     /// The errors, at written paths.
     pub errors: Vec<FieldError>,
     pub removed_password: bool,
+    /// `true` if the nodes could not be generated, so that validation would only report their
+    /// absence.
+    pub lacks_nodes: bool,
+    node_origins: NodeOrigins,
 }
 
 /// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
@@ -76,6 +81,13 @@ pub(super) fn normalize(document: &mut Value) -> Normalization {
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
         state.sentinel(sentinel);
     }
+    match shards::expand(root) {
+        Ok(origins) => state.node_origins = origins,
+        Err(error) => {
+            state.errors.push(error);
+            state.lacks_nodes = true;
+        }
+    }
     state
 }
 
@@ -92,6 +104,8 @@ fn entries<'d>(
 impl Normalization {
     /// Returns `path` with the keys that the author wrote.
     pub fn written_path(&self, path: &str) -> String {
+        let unexpanded = self.node_origins.written_path(path);
+        let path = unexpanded.as_deref().unwrap_or(path);
         let mut renamed = self.renamed.iter();
         let written = renamed.find_map(|(canonical, written)| {
             Some(format!("{written}{}", strip_key(path, canonical)?))

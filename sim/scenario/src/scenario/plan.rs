@@ -6,6 +6,7 @@ use super::external_clients::RecordedClients;
 use super::lifecycle::{RestartChanges, StepWait};
 use super::overrides::ScenarioOverride;
 use super::real::RealServerPlan;
+use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
 use rebound_net::{Direction, HostId, PathProfile, TcpTimers};
@@ -75,6 +76,8 @@ pub struct Plan {
     pub expect: Vec<Expectation>,
     /// The settings and trigger conditions that only real servers use.
     pub real: RealServerPlan,
+    /// The availability zones.
+    pub zones: ZoneLayout,
 }
 
 /// A server.
@@ -184,6 +187,10 @@ pub enum HostSelector {
     Sentinels,
     /// One Sentinel.
     Sentinel(SentinelId),
+    /// The servers and clients of a zone.
+    Zone(ZoneId),
+    /// All hosts except those of a zone.
+    OutsideZone(ZoneId),
 }
 
 /// A group of identical clients.
@@ -322,9 +329,20 @@ pub enum TimelineAction {
     Terminate(InstanceId, Duration),
     /// No action: the step only waits.
     Wait,
+    /// The same action on each node of a zone, at the same time. The list is not empty.
+    Zone(ZoneId, Vec<TimelineAction>),
 }
 
 impl TimelineAction {
+    /// Returns the action on each node of a [`TimelineAction::Zone`], and otherwise this action.
+    pub fn parts(&self) -> &[TimelineAction] {
+        if let TimelineAction::Zone(_, parts) = self {
+            parts
+        } else {
+            std::slice::from_ref(self)
+        }
+    }
+
     /// Returns the commands of an [`TimelineAction::Operator`], and none for other actions.
     pub fn commands(&self) -> &[Command] {
         match self {
@@ -343,6 +361,7 @@ impl TimelineAction {
             | TimelineAction::RestartWith(..)
             | TimelineAction::Terminate(..)
             | TimelineAction::Wait
+            | TimelineAction::Zone(..)
             | TimelineAction::Restart(_) => &[],
         }
     }
@@ -544,13 +563,22 @@ impl Plan {
 
     /// Returns each pair of connecting host and accepting host in `paths` once.
     pub fn pairs(&self, paths: &Paths) -> Vec<(HostId, HostId)> {
-        let mut pairs = Vec::new();
+        let reversed = paths.ends.iter().map(|(from, to)| (*to, *from));
+        let ends = (paths.ends.iter().copied()).chain(reversed.filter(|_| paths.both_ways));
+        // Each selector is evaluated once per host, since a large cluster has millions of pairs.
+        let ends: Vec<(HostSelector, Vec<HostId>)> = ends
+            .map(|(from, to)| {
+                let servers = (0..self.servers()).map(HostId);
+                (from, servers.filter(|it| self.selects(to, *it)).collect())
+            })
+            .collect();
+        let (mut pairs, mut servers) = (Vec::new(), Vec::<HostId>::new());
         for host in (0..self.hosts()).map(HostId) {
-            for server in (0..self.servers()).map(HostId).filter(|to| *to != host) {
-                if self.joins(paths, host, server) {
-                    pairs.push((host, server));
-                }
-            }
+            let own = ends.iter().filter(|(from, _)| self.selects(*from, host));
+            servers.extend(own.flat_map(|(_, to)| to).copied().filter(|to| *to != host));
+            servers.sort_unstable();
+            servers.dedup();
+            pairs.extend(servers.drain(..).map(|server| (host, server)));
         }
         pairs
     }
@@ -664,6 +692,15 @@ impl Plan {
                 .is_some_and(|client| self.group_of(client.0).0 == group),
             HostSelector::Sentinels => self.sentinel_at(host).is_some(),
             HostSelector::Sentinel(sentinel) => self.sentinel_host(sentinel) == host,
+            HostSelector::Zone(zone) => self.zone_of(host) == Some(zone),
+            HostSelector::OutsideZone(zone) => self.zone_of(host) != Some(zone),
+        }
+    }
+
+    fn zone_of(&self, host: HostId) -> Option<ZoneId> {
+        match self.node_at(host) {
+            Some(node) => self.zones.of_node(node),
+            None => (self.zones).of_group(self.group_of(self.client_at(host)?.0).0),
         }
     }
 }

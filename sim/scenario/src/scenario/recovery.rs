@@ -31,17 +31,19 @@ impl ValidationError {
 
 /// The parts of a scenario that others refer to, each with the parts whose validity depends on it.
 /// The first match counts, and the empty path is the whole scenario.
-const DEPENDENTS: [(&str, &[&str]); 20] = [
+const DEPENDENTS: [(&str, &[&str]); 22] = [
     ("behaviour", &["expect"]),
     ("checks", &["expect"]),
     ("config", &["password"]),
     ("budget", &["clients"]),
     ("phases", &["phases", "clients", "timeline", "faults"]),
     ("nodes[].name", &[""]),
+    ("nodes[].zone", &["network", "timeline", "faults"]),
     ("nodes[].config", &["password"]),
     ("nodes[].*", &["sentinel.primary"]),
     ("nodes", &[""]),
     ("clients[].name", &["network", "timeline", "faults"]),
+    ("clients[].zone", &["network", "timeline", "faults"]),
     ("clients[].*", &[]),
     ("clients", &["network", "timeline", "faults"]),
     ("sentinel.count", &[""]),

@@ -10,6 +10,11 @@ use rebound_server::valkey::Parameter;
 pub fn schema() -> Value {
     let mut schema = schemars::schema_for!(ScenarioFile).to_value();
     add_alias(&mut schema, "behaviour", "behavior");
+    let generates_nodes =
+        json!({"properties": {"cluster": {"required": ["shards"]}}, "required": ["cluster"]});
+    schema["required"] = json!(["name"]);
+    schema["if"] = generates_nodes;
+    schema["else"] = json!({"required": ["nodes"]});
     let types = &mut schema["$defs"];
     add_alias(&mut types["Node"], "behaviour", "behavior");
     add_alias(&mut types["Expected"], "behaviours", "behaviors");

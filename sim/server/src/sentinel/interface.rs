@@ -12,11 +12,11 @@ use rebound_engine::{Duration, RandomChooser, StreamId, Time};
 pub struct ConnSlot(pub u32);
 
 impl ConnSlot {
-    /// The first slot of a connection to a Sentinel. There are at most 16 nodes, with two slots
-    /// each.
+    /// The first slot of a connection to a Sentinel. The first 16 nodes come before it, with two
+    /// slots each.
     const SENTINELS: u32 = 32;
-    /// The first slot of a connection to an address to which a node has moved. There are fewer than
-    /// 16 Sentinels.
+    /// The first slot of a connection to a further node, or to an address to which a node has
+    /// moved. There are fewer than 16 Sentinels.
     const MOVED: u32 = 64;
 
     /// Returns the command connection to an instance.

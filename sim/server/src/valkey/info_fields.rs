@@ -4,21 +4,28 @@
 use crate::valkey::NodeId;
 use rebound_engine::{hashed, memory};
 
-/// A set of nodes, as a bitmap. A scenario has at most 16 nodes.
+/// A set of nodes, as a bitmap. It holds the IDs below 2,048, which no scenario exceeds.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct NodeSet(u16);
+pub struct NodeSet([u64; 32]);
 
 impl NodeSet {
     /// Adds `node` to the set.
     pub fn insert(&mut self, node: NodeId) {
-        self.0 |= 1_u16.checked_shl(node.0.into()).unwrap_or(0);
+        if let Some(word) = self.0.get_mut(usize::from(node.0 / 64)) {
+            *word |= 1 << (node.0 % 64);
+        }
     }
 
     /// Returns the nodes in ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
-        (0..16)
-            .filter(move |bit| self.0 >> bit & 1 == 1)
-            .map(NodeId)
+        let words = (0_u16..).step_by(64).zip(self.0);
+        words.flat_map(|(first, mut word)| {
+            std::iter::from_fn(move || {
+                let bit = (word != 0).then(|| word.trailing_zeros() as u16)?;
+                word &= word - 1;
+                Some(NodeId(first + bit))
+            })
+        })
     }
 }
 
@@ -83,9 +90,9 @@ mod tests {
     #[test]
     fn equal_fields_have_the_same_id() {
         let mut replicas = NodeSet::default();
-        replicas.insert(NodeId(15));
+        replicas.insert(NodeId(1_999));
         replicas.insert(NodeId(0));
-        assert!(replicas.iter().eq([NodeId(0), NodeId(15)]));
+        assert!(replicas.iter().eq([NodeId(0), NodeId(1_999)]));
         let fields = |run_id| InfoFields {
             run_id,
             priority: 100,

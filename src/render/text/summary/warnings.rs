@@ -242,9 +242,7 @@ fn used_parameters(
 
 /// Returns whether the scenario stops a server or resets connections.
 fn ends_connections(plan: &Plan) -> bool {
-    let steps = plan.timeline.iter().map(|step| &step.action);
-    let mut actions = steps.chain(plan.faults.specs.iter().map(|fault| &fault.action));
-    actions.any(|action| {
+    plan.actions().any(|action| {
         let mut commands = action.commands().iter();
         matches!(
             action,

@@ -31,6 +31,13 @@ fn awaited(plan: &Plan, wait: StepWait) -> (String, &'static str) {
 fn action(plan: &Plan, action: &TimelineAction) -> String {
     let on_node = |verb: &str, node: &NodeId| format!("{verb} {}", plan.node_name(*node));
     match action {
+        TimelineAction::Zone(zone, parts) => {
+            // Each part reads as a verb, a node's name, and perhaps details.
+            let (first, target) = (self::action(plan, &parts[0]), plan.zones.target(*zone));
+            let mut words: Vec<&str> = first.split(' ').collect();
+            words[1] = &target;
+            words.join(" ")
+        }
         TimelineAction::Operator(node, commands) => {
             let commands: Vec<String> = commands.iter().map(|it| command(plan, *it)).collect();
             on_node(&format!("{} on", commands.join("; ")), node)

@@ -23,7 +23,9 @@ mod raw_commands;
 mod real;
 mod sentinel;
 mod timeline;
+mod zones;
 
+pub(super) use self::check::identifier as check_identifier;
 pub(super) use self::clients::default_preset;
 pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;
@@ -132,7 +134,9 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         checks: scenario.checks.clone(),
         expect,
         real,
+        zones: names.zones,
     };
+    zones::check_action_count(plan.actions())?;
     check_memory(&plan)?;
     if plan.live
         && let Some(step) = live_obstacles(&plan).into_iter().next()

@@ -4,17 +4,18 @@ use std::collections::BTreeSet;
 
 use super::nodes::DNS_NAME_PORT;
 use super::sentinel::DEFAULT_SENTINELS;
-use super::{FieldError, Result, check};
+use super::{FieldError, Result, check, zones};
 use crate::scenario::format::{DnsName, ScenarioFile};
 use crate::scenario::plan::{HostSelector, SENTINEL};
 use crate::scenario::string_or_object::{BehaviourName, NameList, PathEndHosts};
+use crate::scenario::zones::{INSIDE, OUTSIDE, ZoneLayout};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::text::{no_such, quoted};
 use rebound_server::valkey::behaviour_named;
 use rebound_server::valkey::{Addr, AddressBook, Behaviour, NodeId, split_host_and_port};
 
 /// The maximum number of nodes, and of DNS names.
-pub const MAX_NODES: usize = 16;
+pub const MAX_NODES: usize = 2_000;
 const MAX_GROUPS: usize = 1_000;
 /// The maximum size of the product of a `from` list and a `to` list.
 const MAX_PAIRS: usize = 1_000;
@@ -31,6 +32,7 @@ pub struct NameTable<'s> {
     /// The name of the set of Sentinels, then the name of each.
     sentinels: Vec<String>,
     cluster: bool,
+    pub zones: ZoneLayout,
 }
 
 impl<'s> NameTable<'s> {
@@ -82,6 +84,7 @@ impl<'s> NameTable<'s> {
                 .collect(),
             sentinels,
             cluster: scenario.cluster.is_some(),
+            zones: zones::layout(scenario)?,
         })
     }
 
@@ -94,6 +97,10 @@ impl<'s> NameTable<'s> {
         (self.find_node(name)).ok_or_else(|| FieldError::new(path, self.no_node(name)))
     }
 
+    pub(super) fn node_name(&self, node: NodeId) -> &str {
+        self.nodes[usize::from(node.0)]
+    }
+
     fn find_node(&self, name: &str) -> Option<NodeId> {
         let index = self.nodes.iter().position(|node| *node == name)?;
         Some(NodeId(index as u16))
@@ -104,6 +111,10 @@ impl<'s> NameTable<'s> {
         let sentinels: Vec<&str> = self.sentinels().collect();
         if self.sentinel(name).is_some() {
             format!("\"{name}\" is a Sentinel: expected a node")
+        } else if name.starts_with(INSIDE) {
+            format!("{} is a zone: expected a node", quoted(name))
+        } else if self.zones.find(name).is_some() {
+            format!("no node \"{name}\": the zone is called \"{INSIDE}{name}\" here")
         } else if name.starts_with(SENTINEL) && !sentinels.is_empty() {
             no_such("Sentinel", "Sentinels", name, &sentinels)
         } else {
@@ -187,6 +198,12 @@ impl<'s> NameTable<'s> {
             _ => {}
         }
         let path = path.into();
+        if let Some(zone) = name.strip_prefix(INSIDE) {
+            return zones::named(&self.zones, &path, zone).map(HostSelector::Zone);
+        }
+        if let Some(zone) = name.strip_prefix(OUTSIDE) {
+            return zones::named(&self.zones, &path, zone).map(HostSelector::OutsideZone);
+        }
         let (host, on_the_bus) = match name.strip_suffix(BUS) {
             Some(host) => (host, true),
             None => (name, name == "bus"),
@@ -211,6 +228,9 @@ impl<'s> NameTable<'s> {
         }
         if !self.sentinels.is_empty() && name == SENTINEL {
             return Ok(HostSelector::Sentinels);
+        }
+        if self.zones.find(name).is_some() {
+            return Err(FieldError::new(path, self.no_node(name)));
         }
         let sentinels: Vec<&str> = self.sentinels.iter().map(String::as_str).collect();
         let sets = SETS.iter().filter(|set| self.cluster || **set != "bus");
@@ -385,7 +405,9 @@ fn kind_of(hosts: HostSelector) -> HostKind {
         | HostSelector::Nodes
         | HostSelector::Node(_)
         | HostSelector::Bus
-        | HostSelector::BusOf(_) => HostKind::Nodes,
+        | HostSelector::BusOf(_)
+        | HostSelector::Zone(_)
+        | HostSelector::OutsideZone(_) => HostKind::Nodes,
     }
 }
 

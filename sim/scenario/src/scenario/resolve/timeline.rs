@@ -3,7 +3,7 @@
 use super::commands::{check_mode, open_transaction};
 use super::names::NameTable;
 use super::process::ProcessTarget;
-use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel};
+use super::{FieldError, Result, check, lifecycle, raw_commands, real, sentinel, zones};
 use crate::scenario::RealServerPlan;
 use crate::scenario::format::{
     ActionSpec, FailoverStateName, PathDirection, RandomFaultSpec, RandomFaults, RoleName,
@@ -178,6 +178,7 @@ fn length(action: &TimelineAction) -> Option<Duration> {
         | TimelineAction::Slow(_, _, lasts)
         | TimelineAction::HostDown(_, lasts) => Some(*lasts),
         TimelineAction::Crash(_, restart_after) => *restart_after,
+        TimelineAction::Zone(_, parts) => length(&parts[0]),
         TimelineAction::Sentinel(_, action) => match action {
             SentinelAction::Pause(lasts) | SentinelAction::HostDown(lasts) => Some(*lasts),
             SentinelAction::Crash(restart_after) => *restart_after,
@@ -290,8 +291,19 @@ impl DurationSource {
     }
 }
 
-#[expect(clippy::too_many_lines, reason = "one arm for each action")]
 fn action(
+    path: &str,
+    act: &ActionSpec,
+    length: DurationSource,
+    context: &mut ActionTargets<'_>,
+) -> Result<TimelineAction> {
+    zones::action(path, act, context.names, |act| {
+        single_action(path, act, length, context)
+    })
+}
+
+#[expect(clippy::too_many_lines, reason = "one arm for each action")]
+fn single_action(
     path: &str,
     act: &ActionSpec,
     length: DurationSource,

@@ -176,13 +176,13 @@ pub fn position_of(text: &str, path: &str) -> Option<(usize, usize)> {
 }
 
 /// Returns whether `text` is meant as a scenario, valid or not: it is TOML, or a JSON or YAML
-/// object with `nodes` or `clients`.
+/// object with `nodes`, `cluster` or `clients`.
 pub fn resembles_scenario(text: &str) -> bool {
     let Ok(SyntaxContent::Object(fields)) = parse(text, "").map(|root| root.content) else {
         return is_toml(text);
     };
     let has = |key: &str| fields.iter().any(|field| field.key == key);
-    !has("schema") && (has("nodes") || has("clients"))
+    !has("schema") && (has("nodes") || has("cluster") || has("clients"))
 }
 
 #[cfg(test)]

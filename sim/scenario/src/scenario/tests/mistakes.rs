@@ -186,7 +186,7 @@ fn numbers_out_of_range() {
         r#"
         /name | "a\nb" | name | on one line
         /name | "" | name | 1 to 100 characters
-        /nodes | [] | nodes | 0 nodes: expected 1 to 16
+        /nodes | [] | nodes | 0 nodes: expected 1 to 2000
         /nodes/0/name | "two words" | nodes[0].name | letters, digits
         /nodes/0/port | 0 | nodes[0].port | expected 1 to 65535
         /config | {"hz": 0} | config.hz | 0 is out of range: expected 1 to 500

@@ -5,6 +5,7 @@ mod mistakes;
 mod policies;
 mod spellings;
 mod texts;
+mod zones;
 
 use std::path::{Path, PathBuf};
 

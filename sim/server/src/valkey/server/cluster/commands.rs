@@ -6,7 +6,7 @@ use super::ping::PongRecipients;
 use super::slot_table::set_partner;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{
-    Addr, ClusterFailover, ConnSlot, DropCause, DroppedWrites, ErrorKind, EventLoopTurn, HashSlot,
+    ClusterFailover, ConnSlot, DropCause, DroppedWrites, ErrorKind, EventLoopTurn, HashSlot,
     NodeId, PeerAction, ReplOp, Reply, Server, SetSlot, TopologyId, TopologyRange, WriteId,
 };
 use rebound_engine::Time;
@@ -119,31 +119,35 @@ impl Cluster {
     /// `clusterCommandSlots` (8.0.1, cluster.c) lists each range with its owner, and the owner's
     /// replicas that are not failed and have reported an offset (`isNodeAvailable`).
     fn topology(&mut self, turn: &mut EventLoopTurn<'_>) -> TopologyId {
-        let owned = self.owners.ranges().into_iter();
-        let ranges = owned.map(|(slots, owner)| TopologyRange {
-            first: slots.first,
-            last: slots.last,
-            primary: turn.endpoint(owner),
-            replicas: self.available_replicas(owner, turn),
+        let replicas = self.available_replicas();
+        let ranges = self.owners.ranges().into_iter().map(|(slots, owner)| {
+            let own = &replicas[replicas.partition_point(|(primary, _)| *primary < owner)..];
+            let own = own.iter().take_while(|(primary, _)| *primary == owner);
+            TopologyRange {
+                first: slots.first,
+                last: slots.last,
+                primary: turn.endpoint(owner),
+                replicas: own.map(|(_, replica)| turn.endpoint(*replica)).collect(),
+            }
         });
         let ranges: Vec<TopologyRange> = ranges.collect();
         turn.topologies.intern(ranges)
     }
 
-    fn available_replicas(&self, primary: NodeId, turn: &EventLoopTurn<'_>) -> Vec<Addr> {
-        let available = |id: &NodeId| {
-            let node = self.node(*id);
-            let offset = if *id == self.me {
+    /// Returns sorted pairs of a primary and one of its available replicas.
+    fn available_replicas(&self) -> Vec<(NodeId, NodeId)> {
+        let nodes = (0..).map(NodeId).zip(&self.nodes);
+        let available = nodes.filter_map(|(id, node)| {
+            let offset = if id == self.me {
                 self.server_view.replica_offset
             } else {
                 node.offset
             };
-            node.replicaof == Some(primary) && !node.is_failed() && offset != 0
-        };
-        let all = (0..self.nodes.len() as u16).map(NodeId);
-        all.filter(available)
-            .map(|node| turn.endpoint(node))
-            .collect()
+            (!node.is_failed() && offset != 0).then_some((node.replicaof?, id))
+        });
+        let mut replicas: Vec<_> = available.collect();
+        replicas.sort_unstable();
+        replicas
     }
 
     /// `clusterParseSetSlotCommand` and `clusterCommandSetSlot` (8.0.1, cluster_legacy.c). The

@@ -5,7 +5,7 @@ use super::node::NodeFailureFlag;
 use super::ping::PongRecipients;
 use super::{BusDirection, Cluster, ClusterTodoFlags};
 use crate::valkey::{BusKind, ClusterEvent, ClusterHealth, EventLoopTurn, NodeId};
-use rebound_engine::{DefaultChoice, Duration};
+use rebound_engine::Duration;
 
 /// The sample size for the once-a-second random PING.
 const RANDOM_NODES: usize = 5;
@@ -25,7 +25,9 @@ impl Cluster {
         let me = self.me;
         self.node_mut(me).nofailover = turn.config.cluster_replica_no_failover;
         let mut budget = self.reconnect_budget(turn.config.cluster_node_timeout);
-        for peer in self.others() {
+        let mut due = std::mem::take(&mut self.due);
+        due.extend(self.due_peers(turn.now, turn.config.cluster_node_timeout));
+        for &peer in &due {
             if self.node(peer).health == NodeFailureFlag::PossiblyFailing {
                 self.pfail_nodes += 1;
             }
@@ -37,9 +39,11 @@ impl Cluster {
             self.ping_random_node(turn);
         }
         let mut update_state = false;
-        for peer in self.others() {
+        for peer in due.drain(..) {
             update_state |= self.check_peer(peer, turn) == PeerTimeoutCheck::PossiblyFailing;
+            self.summarize(peer);
         }
+        self.due = due;
         self.manual_failover_check_timeout(turn);
         if !self.myself().is_primary() {
             self.handle_manual_failover(turn);
@@ -62,13 +66,8 @@ impl Cluster {
     /// Pings the longest-silent node of a random sample. Runs once a second.
     fn ping_random_node(&mut self, turn: &mut EventLoopTurn<'_>) {
         let mut oldest: Option<NodeId> = None;
-        let count = self.count();
         for _ in 0..RANDOM_NODES {
-            let peer = self.nth_node(
-                turn.chance
-                    .below("ping", count as u64, DefaultChoice::InTurn),
-                count,
-            );
+            let peer = self.random_node("ping", turn);
             if peer == self.me
                 || !self.knows(peer)
                 || !self.has_link(peer)

@@ -144,7 +144,7 @@ impl Cluster {
         } else {
             self.rank(turn)
         };
-        let chance = wait.jitter(self.me, turn.chance);
+        let chance = wait.jitter(self.me, self.nodes.len(), turn.chance);
         let delay = if manual || self.is_best_ranked(rank, rules) {
             Duration::ZERO
         } else {

@@ -4,29 +4,45 @@
 
 use super::Cluster;
 use super::node::NodeFailureFlag;
-use super::packet::{Gossip, Packet, PacketBody};
-use crate::valkey::{ClusterEvent, EventLoopTurn, FailureReports, InjectedDefect, NodeId};
+use super::packet::Gossip;
+use crate::valkey::{
+    ClusterEvent, EventLoopTurn, FailureReports, InjectedDefect, NodeId, PacketId,
+};
 use rebound_engine::{Duration, Time};
 
 impl Cluster {
-    /// `clusterProcessGossipSection`: only primaries with slots can report a failure.
+    /// `clusterProcessGossipSection` (8.0.1, cluster_legacy.c:2211): only primaries with slots can
+    /// report a failure.
     pub(super) fn process_gossip_section(
         &mut self,
         sender: NodeId,
-        packet: &Packet,
+        packet: PacketId,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let PacketBody::Gossip(range) = packet.body.clone() else {
-            return;
-        };
-        for index in range {
-            let entry = turn.packets.gossip(index);
+        let mut next = 0;
+        loop {
+            let rest = &turn.packets.gossip(packet)[next..];
+            let Some(skipped) = rest.iter().position(|entry| self.may_be_news(*entry)) else {
+                return;
+            };
+            let entry = rest[skipped];
+            next += skipped + 1;
             if self.node(entry.node).is_unknown() {
                 self.add_gossiped_node(entry.node, entry.health, turn);
             } else if entry.node != self.me {
                 self.process_gossip(sender, entry, turn);
+                self.summarize(entry.node);
             }
         }
+    }
+
+    /// Returns `false` if an entry only confirms that a node was healthy.
+    #[inline]
+    fn may_be_news(&mut self, entry: Gossip) -> bool {
+        let known = self.summary(entry.node);
+        entry.health != NodeFailureFlag::Reachable
+            || !known.is_unreported
+            || entry.pong_received > known.pong_received
     }
 
     fn process_gossip(&mut self, sender: NodeId, entry: Gossip, turn: &mut EventLoopTurn<'_>) {
@@ -93,6 +109,7 @@ impl Cluster {
         let node = self.node_mut(peer);
         node.health = NodeFailureFlag::Failing;
         node.failed_at = turn.now;
+        self.census.invalidate();
         if self.myself().replicaof == Some(peer) {
             let me = self.me;
             self.node_mut(me).primary_failed = rules.best_replica_at_once;
@@ -122,6 +139,7 @@ impl Cluster {
         let node = self.node_mut(peer);
         if !node.votes() || turn.now.since(node.failed_at) > undo_time {
             node.health = NodeFailureFlag::Reachable;
+            self.census.invalidate();
             if self.myself().replicaof == Some(peer) {
                 // 9.1.2 clears the flag on the primary's entry instead (cluster_legacy.c:2621, 2636).
                 let me = self.me;

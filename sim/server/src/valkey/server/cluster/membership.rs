@@ -6,7 +6,7 @@ use super::packet::Packet;
 use super::ping::{PongRecipients, seconds};
 use super::{BusDirection, Cluster};
 use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, NodeId, Reply};
-use rebound_engine::{Duration, Time};
+use rebound_engine::{DefaultChoice, Duration, Time};
 
 /// A peer's status in the node table.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -37,22 +37,27 @@ fn handshake_timeout(turn: &EventLoopTurn<'_>) -> Duration {
 
 impl Cluster {
     pub(super) fn knows(&self, node: NodeId) -> bool {
-        self.node(node).membership == PeerStatus::Known
+        self.node(node).is_known()
     }
 
     /// Returns the number of nodes in the table.
     pub(super) fn count(&self) -> usize {
-        self.nodes.iter().filter(|node| !node.is_unknown()).count()
+        self.table.len()
     }
 
-    /// Returns the `nth` node in the table. `count` is the size of the table.
-    pub(super) fn nth_node(&self, nth: u64, count: usize) -> NodeId {
-        if count == self.nodes.len() {
-            return NodeId(nth as u16);
-        }
-        let all = (0..self.nodes.len() as u16).map(NodeId);
-        let mut table = all.filter(|node| !self.node(*node).is_unknown());
-        table.nth(nth as usize).unwrap_or(self.me)
+    /// Updates the list of the nodes in the table, after one has entered or left it.
+    pub(super) fn list_nodes(&mut self) {
+        let nodes = (0..).map(NodeId).zip(&self.nodes);
+        self.table.clear();
+        (self.table).extend(nodes.filter_map(|(id, node)| (!node.is_unknown()).then_some(id)));
+        self.census.invalidate();
+    }
+
+    /// `dictGetRandomKey` of the node table.
+    #[inline]
+    pub(super) fn random_node(&self, topic: &'static str, turn: &mut EventLoopTurn<'_>) -> NodeId {
+        let count = self.table.len() as u64;
+        self.table[turn.chance.below(topic, count, DefaultChoice::InTurn) as usize]
     }
 
     /// `CLUSTER MEET` sends a MEET on the existing link, or else on the next one.
@@ -72,6 +77,7 @@ impl Cluster {
 
     fn begin_handshake(&mut self, peer: NodeId, since: Time) {
         self.node_mut(peer).membership = PeerStatus::Handshake { since };
+        self.list_nodes();
         self.todo.save_config = true;
     }
 
@@ -96,6 +102,7 @@ impl Cluster {
         node.shard = packet.shard;
         node.pong_received = now;
         node.ping_sent = None;
+        self.list_nodes();
         self.todo.save_config = true;
         self.trace(ClusterEvent::NodeMet { peer }, turn);
     }
@@ -119,6 +126,7 @@ impl Cluster {
         node.membership = PeerStatus::Known;
         node.health = health;
         node.failed_at = turn.now;
+        self.list_nodes();
         self.trace(ClusterEvent::NodeMet { peer: unknown }, turn);
     }
 
@@ -203,6 +211,7 @@ impl Cluster {
         self.free_link(peer, turn);
         turn.effects.push(Effect::BusClose(peer, BusDirection::In));
         *self.node_mut(peer) = ClusterNode::unknown(peer, turn.now);
+        self.list_nodes();
     }
 
     /// Returns the blacklisted nodes with their remaining seconds, for a PING or PONG (7.2;

@@ -16,6 +16,7 @@ mod membership;
 mod migrateslots;
 mod node;
 mod packet;
+mod peer_summary;
 mod ping;
 mod process;
 mod pubsub;
@@ -40,6 +41,8 @@ use self::election::Election;
 use self::manual_failover::ManualFailover;
 use self::membership::BlacklistEntry;
 use self::node::ClusterNode;
+use self::peer_summary::PeerSummary;
+use self::replica_migration::ReplicaCensus;
 use self::slot_table::SlotTable;
 use self::startup::NodesConf;
 use super::blocked::RoleChange;
@@ -127,7 +130,13 @@ struct ServerView {
 pub(super) struct Cluster {
     me: NodeId,
     spec: Arc<ClusterSpec>,
+    /// By ID, including the nodes that are not in the table.
     nodes: Vec<ClusterNode>,
+    /// By ID.
+    summaries: Vec<PeerSummary>,
+    /// The nodes in the table, in order.
+    table: Vec<NodeId>,
+    census: ReplicaCensus,
     owners: SlotTable,
     /// `migrating_slots_to`
     migrating: Vec<(HashSlot, NodeId)>,
@@ -168,6 +177,8 @@ pub(super) struct Cluster {
     blacklist: Vec<BlacklistEntry>,
     /// The slots lost in the current update. It is a field so that its memory is reused.
     scratch: SlotSet,
+    /// The peers that the current `clusterCron` visits. It is a field for the same reason.
+    due: Vec<NodeId>,
 }
 
 impl Cluster {
@@ -189,6 +200,7 @@ impl Cluster {
     }
 
     fn node_mut(&mut self, node: NodeId) -> &mut ClusterNode {
+        self.summaries[usize::from(node.0)] = PeerSummary::STALE;
         &mut self.nodes[usize::from(node.0)]
     }
 
@@ -345,6 +357,7 @@ impl Server {
             BusInput::Message(direction, message) => {
                 cluster.node_mut(peer).has_inbound_link |= direction == BusDirection::In;
                 cluster.process_packet(peer, direction, message, turn);
+                turn.packets.release(message.packet);
             }
         });
     }

@@ -127,6 +127,10 @@ impl ClusterNode {
         }
     }
 
+    pub(super) fn is_known(&self) -> bool {
+        self.membership == PeerStatus::Known
+    }
+
     pub(super) fn is_unknown(&self) -> bool {
         self.membership == PeerStatus::Unknown
     }

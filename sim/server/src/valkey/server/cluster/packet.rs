@@ -1,13 +1,11 @@
 //! Cluster bus packets (`clusterMsg`, 8.0.1, cluster_legacy.h).
 //!
 //! The driver stores the packets, and network messages carry only their IDs. Slot bitmaps take 2 KB
-//! each, so they are interned.
-
-use std::ops::Range;
+//! each, so they are interned. A heartbeat has one recipient, which frees it after reading it.
 
 use super::node::NodeFailureFlag;
 use crate::valkey::slot_set::SlotSet;
-use crate::valkey::{BusKind, BusMessage, MessageId, NodeId, PacketId, VoteRefusal};
+use crate::valkey::{BusKind, BusMessage, MessageId, NodeId, PacketId, SlotRange, VoteRefusal};
 use rebound_engine::memory;
 
 /// The index of a slot bitmap in [`ClusterBusPackets`].
@@ -28,8 +26,8 @@ pub(super) struct Gossip {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PacketBody {
     Nothing,
-    /// The gossip of a PING or PONG, as a range of entries in [`ClusterBusPackets`].
-    Gossip(Range<u32>),
+    /// The gossip of a PING or PONG. [`ClusterBusPackets`] has the entries.
+    Gossip,
     /// The failed node.
     Fail(NodeId),
     /// A node, its config epoch and its slots.
@@ -70,76 +68,171 @@ pub(super) struct Packet {
     pub(super) body: PacketBody,
 }
 
+/// A stored packet, or a free place for one.
+#[derive(Debug)]
+struct StoredPacket {
+    packet: Packet,
+    gossip: Vec<Gossip>,
+}
+
+/// An interned slot bitmap.
+#[derive(Debug)]
+struct InternedSlots {
+    set: SlotSet,
+    sum: u64,
+    ranges: Vec<SlotRange>,
+}
+
+/// The gossip section of the next heartbeat.
+#[derive(Debug, Default)]
+pub(super) struct GossipDraft {
+    entries: Vec<Gossip>,
+    /// The number of sections so far (`cluster_pings_sent`).
+    number: u32,
+    /// By node: the last section that [claimed](Self::claim) it (`last_in_ping_gossip`).
+    claimed_in: Vec<u32>,
+}
+
+impl GossipDraft {
+    /// Starts a section of a cluster with this many nodes.
+    pub(super) fn begin(&mut self, nodes: usize) {
+        self.entries.clear();
+        self.number += 1;
+        self.claimed_in.resize(nodes, 0);
+    }
+
+    /// Returns whether this is the section's first claim of `node`.
+    #[inline]
+    pub(super) fn claim(&mut self, node: NodeId) -> bool {
+        std::mem::replace(&mut self.claimed_in[usize::from(node.0)], self.number) != self.number
+    }
+
+    #[inline]
+    pub(super) fn push(&mut self, entry: Gossip) {
+        self.entries.push(entry);
+    }
+}
+
+/// The place of a packet that has been released.
+const RELEASED: u32 = u32::MAX;
+
 /// The packets of a run, by [`PacketId`].
 #[derive(Debug, Default)]
 pub struct ClusterBusPackets {
-    packets: Vec<Packet>,
-    gossip: Vec<Gossip>,
-    slots: Vec<(SlotSet, u64)>,
+    /// By ID: the packet's index in `stored`. IDs are part of the trace, and are never reused.
+    places: Vec<u32>,
+    stored: Vec<StoredPacket>,
+    /// The number of places in `stored` that this run has used.
+    used: usize,
+    free: Vec<u32>,
+    /// The gossip entries of all packets that have not been released.
+    gossip_entries: usize,
+    pub(super) draft: GossipDraft,
+    slots: Vec<InternedSlots>,
 }
 
 impl ClusterBusPackets {
     /// Removes all packets and keeps the allocations.
     pub fn clear(&mut self) {
-        self.packets.clear();
-        self.gossip.clear();
-        self.slots.clear();
+        let ClusterBusPackets {
+            places,
+            stored: _,
+            used,
+            free,
+            gossip_entries,
+            draft,
+            slots,
+        } = self;
+        places.clear();
+        *used = 0;
+        free.clear();
+        *gossip_entries = 0;
+        draft.number = 0;
+        draft.claimed_in.clear();
+        slots.clear();
     }
 
     /// Returns the memory in use, in bytes.
     pub fn memory(&self) -> u64 {
         const SLOTS: usize = size_of::<[u64; 256]>();
-        memory::of_list::<Packet>(self.packets.len())
-            + memory::of_list::<Gossip>(self.gossip.len())
+        memory::of_list::<u32>(self.places.len())
+            + memory::of_list::<StoredPacket>(self.used)
+            + memory::of_list::<Gossip>(self.gossip_entries)
             + (self.slots.len() * SLOTS) as u64
     }
 
     /// Interns a slot bitmap.
     pub(super) fn keep_slots(&mut self, set: &SlotSet) -> SlotBitmapId {
         let sum = set.sum();
-        let known = |kept: &(SlotSet, u64)| kept.1 == sum && kept.0 == *set;
+        let known = |kept: &InternedSlots| kept.sum == sum && kept.set == *set;
         let index = self.slots.iter().rposition(known).unwrap_or_else(|| {
-            self.slots.push((set.clone(), sum));
+            let (ranges, set) = (set.ranges().collect(), set.clone());
+            self.slots.push(InternedSlots { set, sum, ranges });
             self.slots.len() - 1
         });
         SlotBitmapId(index as u32)
     }
 
     pub(super) fn slots(&self, id: SlotBitmapId) -> &SlotSet {
-        &self.slots[id.0 as usize].0
+        &self.slots[id.0 as usize].set
     }
 
-    /// Returns the index of the next gossip entry.
-    pub(super) fn gossip_len(&self) -> u32 {
-        self.gossip.len() as u32
+    /// Returns a slot bitmap as maximal ranges, in order.
+    pub(super) fn slot_ranges(&self, id: SlotBitmapId) -> &[SlotRange] {
+        &self.slots[id.0 as usize].ranges
     }
 
-    pub(super) fn push_gossip(&mut self, gossip: Gossip) {
-        self.gossip.push(gossip);
-    }
-
-    /// Returns the range of the gossip entries added since `begin`.
-    pub(super) fn gossip_since(&self, begin: u32) -> Range<u32> {
-        begin..self.gossip_len()
-    }
-
-    pub(super) fn gossip(&self, index: u32) -> Gossip {
-        self.gossip[index as usize]
-    }
-
-    /// Stores a packet, and returns the message that refers to it.
+    /// Stores a packet, and returns the message that refers to it. A heartbeat gets the gossip of
+    /// the draft.
     pub(super) fn store(&mut self, kind: BusKind, packet: Packet) -> BusMessage {
         let sum = self.sum(kind, &packet);
-        self.packets.push(packet);
+        let place = self.free.pop().unwrap_or_else(|| {
+            self.used += 1;
+            self.used as u32 - 1
+        });
+        match self.stored.get_mut(place as usize) {
+            Some(stored) => stored.packet = packet,
+            None => self.stored.push(StoredPacket {
+                packet,
+                gossip: Vec::new(),
+            }),
+        }
+        let stored = &mut self.stored[place as usize];
+        stored.gossip.clear();
+        if stored.packet.body == PacketBody::Gossip {
+            stored.gossip.extend_from_slice(&self.draft.entries);
+            self.gossip_entries += stored.gossip.len();
+        }
+        self.places.push(place);
         BusMessage {
             kind,
-            packet: PacketId((self.packets.len() - 1) as u32),
+            packet: PacketId((self.places.len() - 1) as u32),
             sum,
         }
     }
 
-    pub(super) fn get(&self, id: PacketId) -> &Packet {
-        &self.packets[id.0 as usize]
+    fn stored(&self, id: PacketId) -> Option<&StoredPacket> {
+        self.stored.get(self.places[id.0 as usize] as usize)
+    }
+
+    /// Returns a packet, unless it has been released.
+    pub(super) fn get(&self, id: PacketId) -> Option<&Packet> {
+        self.stored(id).map(|stored| &stored.packet)
+    }
+
+    /// Returns a packet's gossip section.
+    #[inline]
+    pub(super) fn gossip(&self, id: PacketId) -> &[Gossip] {
+        self.stored(id).map_or(&[], |stored| &stored.gossip)
+    }
+
+    /// Frees a heartbeat that its recipient has read. Other packets can have several recipients.
+    pub(super) fn release(&mut self, id: PacketId) {
+        if self.get(id).is_some_and(|it| it.body == PacketBody::Gossip) {
+            self.gossip_entries -= self.gossip(id).len();
+            let place = std::mem::replace(&mut self.places[id.0 as usize], RELEASED);
+            self.free.push(place);
+        }
     }
 
     /// Returns a checksum of the whole packet, which the trace hash includes.
@@ -155,16 +248,15 @@ impl ClusterBusPackets {
         sum.add(packet.current_epoch);
         sum.add(packet.config_epoch);
         sum.add(packet.offset);
-        sum.add(self.slots[packet.slots.0 as usize].1);
+        sum.add(self.slots[packet.slots.0 as usize].sum);
         sum.add(node(packet.shard));
         for (peer, left) in &packet.forgotten {
             sum.add(node(*peer) | u64::from(*left) << 32);
         }
         match &packet.body {
             PacketBody::Nothing => {}
-            PacketBody::Gossip(range) => {
-                for index in range.clone() {
-                    let entry = self.gossip(index);
+            PacketBody::Gossip => {
+                for entry in &self.draft.entries {
                     sum.add(
                         node(entry.node)
                             | (entry.health as u64) << 20
@@ -180,7 +272,7 @@ impl ClusterBusPackets {
             PacketBody::Update(about, epoch, slots) => {
                 sum.add(node(*about));
                 sum.add(*epoch);
-                sum.add(self.slots[slots.0 as usize].1);
+                sum.add(self.slots[slots.0 as usize].sum);
             }
         }
         (sum.0 ^ sum.0 >> 32) as u32
@@ -218,6 +310,28 @@ mod tests {
             forgotten: Box::default(),
             body: PacketBody::Nothing,
         }
+    }
+
+    #[test]
+    fn heartbeats_reuse_their_memory_and_broadcasts_stay() {
+        let mut packets = ClusterBusPackets::default();
+        let plain = packet(packets.keep_slots(&SlotSet::default()));
+        let broadcast = packets.store(BusKind::FailoverAuthRequest, plain.clone());
+        packets.release(broadcast.packet);
+        for _ in 0..100 {
+            let body = PacketBody::Gossip;
+            let ping = packets.store(
+                BusKind::Ping,
+                Packet {
+                    body,
+                    ..plain.clone()
+                },
+            );
+            packets.release(ping.packet);
+            assert_eq!(packets.get(ping.packet), None);
+        }
+        assert_eq!(packets.stored.len(), 2);
+        assert_eq!(packets.get(broadcast.packet), Some(&plain));
     }
 
     /// Packets that differ in any field must hash differently in a trace.

@@ -3,6 +3,7 @@
 
 use super::node::NodeFailureFlag;
 use super::packet::{Gossip, Packet, PacketBody};
+use super::peer_summary::{GossipEligibility, PeerSummary};
 use super::{BusDirection, Cluster};
 use crate::valkey::{BusKind, ClusterHealth, EventLoopTurn, GossipChoice, NodeId};
 use rebound_engine::{DefaultChoice, Time};
@@ -21,13 +22,22 @@ pub(super) fn seconds(time: Time) -> u32 {
     (time.0 / 1_000_000_000) as u32
 }
 
+/// `clusterSetGossipEntry`
+fn gossip_entry(node: NodeId, about: PeerSummary) -> Gossip {
+    Gossip {
+        node,
+        health: about.health,
+        pong_received: about.pong_received,
+    }
+}
+
 impl Cluster {
     /// `clusterBuildMessageHdr`: a replica sends its primary's slots and epoch.
     pub(super) fn packet(&mut self, body: PacketBody, turn: &mut EventLoopTurn<'_>) -> Packet {
         let primary = self.my_primary();
         let slots = self.slots_id(primary, turn.packets);
         let forgotten = match body {
-            PacketBody::Gossip(_) => self.forgotten(turn),
+            PacketBody::Gossip => self.forgotten(turn),
             PacketBody::Nothing
             | PacketBody::Fail(_)
             | PacketBody::Update(..)
@@ -57,8 +67,8 @@ impl Cluster {
         }
     }
 
-    /// `clusterSendPing` gossips about a random tenth of the nodes, but at least three, and about
-    /// all `PFAIL` nodes.
+    /// `clusterSendPing` (8.0.1, cluster_legacy.c:3898) gossips about a random tenth of the nodes,
+    /// but at least three, and about all `PFAIL` nodes.
     pub(super) fn send_ping(
         &mut self,
         peer: NodeId,
@@ -72,104 +82,74 @@ impl Cluster {
         if kind == BusKind::Meet {
             self.node_mut(peer).meet_sent = turn.now;
         }
-        let body = PacketBody::Gossip(self.gossip_section(peer, turn));
-        let packet = self.packet(body, turn);
+        self.draft_gossip(peer, turn);
+        let packet = self.packet(PacketBody::Gossip, turn);
         let message = turn.packets.store(kind, packet);
         self.send_message(peer, direction, message, turn);
     }
 
-    fn gossip_section(&self, peer: NodeId, turn: &mut EventLoopTurn<'_>) -> std::ops::Range<u32> {
-        let begin = turn.packets.gossip_len();
+    /// Selects the gossip for `peer`. It is never about the sender, and about the receiver only if
+    /// that is `PFAIL`.
+    fn draft_gossip(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
+        turn.packets.draft.begin(self.nodes.len());
         let count = self.count();
-        let fresh = count.saturating_sub(2);
-        let wanted = (count / 10).max(3).min(fresh) as u32;
+        let wanted = (count / 10).max(3).min(count.saturating_sub(2));
         match turn.behaviour.cluster.gossip_choice {
-            GossipChoice::OneByOne => self.gossip_random_nodes(peer, wanted, begin, turn),
+            GossipChoice::OneByOne => self.gossip_random_nodes(peer, wanted, turn),
             GossipChoice::InARow => self.gossip_in_a_row(peer, wanted, turn),
         }
         let mut left = self.pfail_nodes;
         for id in self.others() {
-            if left > 0 && self.node(id).health == NodeFailureFlag::PossiblyFailing {
-                self.push_gossip(id, turn);
+            if left == 0 {
+                break;
+            }
+            let about = self.summary(id);
+            if about.health == NodeFailureFlag::PossiblyFailing {
+                turn.packets.draft.push(gossip_entry(id, about));
                 left -= 1;
             }
         }
-        turn.packets.gossip_since(begin)
     }
 
-    /// Returns whether a randomly picked node is included. The sender and receiver are not, nor are
-    /// `PFAIL` nodes, which are appended anyway.
-    fn should_gossip_about(&self, id: NodeId, peer: NodeId) -> bool {
-        id != self.me
-            && id != peer
-            && self.knows(id)
-            && self.node(id).health != NodeFailureFlag::PossiblyFailing
-    }
-
-    /// Picks consecutive nodes. It scans two extra, in case the sender and receiver are among them.
-    fn gossip_in_a_row(&self, peer: NodeId, wanted: u32, turn: &mut EventLoopTurn<'_>) {
+    /// Picks consecutive nodes (`dictGetSomeKeys`; 9.1.2, cluster_legacy.c:4841). It scans two
+    /// extra, in case the sender and receiver are among them.
+    fn gossip_in_a_row(&mut self, peer: NodeId, wanted: usize, turn: &mut EventLoopTurn<'_>) {
         let count = self.count();
-        let first = turn
-            .chance
-            .below("gossip", count as u64, DefaultChoice::InTurn);
-        let row = first..first + u64::from(wanted) + 2;
-        let row = row.map(|at| self.nth_node(at % count as u64, count));
-        let row = row.take(count);
-        let worth = row.filter(|id| {
-            self.should_gossip_about(*id, peer) && (self.has_link(*id) || self.node(*id).slots > 0)
-        });
-        for id in worth.take(wanted as usize) {
-            self.push_gossip(id, turn);
+        let first = (turn.chance).below("gossip", count as u64, DefaultChoice::InTurn) as usize;
+        let mut left = wanted;
+        for at in first..first + (wanted + 2).min(count) {
+            let id = self.table[if at < count { at } else { at - count }];
+            let about = self.summary(id);
+            let is_third = id != self.me && id != peer;
+            if left > 0 && is_third && about.gossip == GossipEligibility::Included {
+                turn.packets.draft.push(gossip_entry(id, about));
+                left -= 1;
+            }
         }
     }
 
     /// Picks nodes independently. Duplicates are skipped, so the result can be fewer than `wanted`.
-    fn gossip_random_nodes(
-        &self,
-        peer: NodeId,
-        wanted: u32,
-        begin: u32,
-        turn: &mut EventLoopTurn<'_>,
-    ) {
-        let count = self.count();
-        let mut fresh = count.saturating_sub(2);
+    fn gossip_random_nodes(&mut self, peer: NodeId, wanted: usize, turn: &mut EventLoopTurn<'_>) {
+        let mut fresh = self.count().saturating_sub(2);
         let mut left = wanted * 3;
         let mut chosen = 0;
         while fresh > 0 && chosen < wanted && left > 0 {
             left -= 1;
-            let id = self.nth_node(
-                turn.chance
-                    .below("gossip", count as u64, DefaultChoice::InTurn),
-                count,
-            );
-            if !self.should_gossip_about(id, peer) {
+            let id = self.random_node("gossip", turn);
+            if id == self.me || id == peer {
                 continue;
             }
-            if !self.has_link(id) && self.node(id).slots == 0 {
-                fresh -= 1;
-                continue;
+            let about = self.summary(id);
+            match about.gossip {
+                GossipEligibility::Disconnected => fresh -= 1,
+                GossipEligibility::Included if turn.packets.draft.claim(id) => {
+                    turn.packets.draft.push(gossip_entry(id, about));
+                    fresh -= 1;
+                    chosen += 1;
+                }
+                GossipEligibility::Included | GossipEligibility::Skipped => {}
             }
-            let range = turn.packets.gossip_since(begin);
-            if range
-                .into_iter()
-                .any(|at| turn.packets.gossip(at).node == id)
-            {
-                continue;
-            }
-            self.push_gossip(id, turn);
-            fresh -= 1;
-            chosen += 1;
         }
-    }
-
-    /// `clusterSetGossipEntry`
-    fn push_gossip(&self, node: NodeId, turn: &mut EventLoopTurn<'_>) {
-        let about = self.node(node);
-        turn.packets.push_gossip(Gossip {
-            node,
-            health: about.health,
-            pong_received: seconds(about.pong_received),
-        });
     }
 
     /// `clusterBroadcastPong`

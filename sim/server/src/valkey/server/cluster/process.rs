@@ -4,7 +4,8 @@ use super::node::{BusLinkState, NodeFailureFlag};
 use super::packet::{Packet, PacketBody};
 use super::{BusDirection, Cluster, ServerAction};
 use crate::valkey::{
-    BroadcastPolicy, BusKind, BusMessage, ClusterEvent, EventLoopTurn, NodeId, StalePacketRule,
+    BroadcastPolicy, BusKind, BusMessage, ClusterEvent, EventLoopTurn, NodeId, PacketId,
+    StalePacketRule,
 };
 use rebound_engine::{Duration, Time};
 
@@ -21,7 +22,9 @@ impl Cluster {
         {
             return;
         }
-        let packet = turn.packets.get(message.packet).clone();
+        let Some(packet) = turn.packets.get(message.packet).cloned() else {
+            return;
+        };
         debug_assert_eq!(packet.sender, sender);
         if !self.knows(sender) {
             self.process_packet_from_unknown(sender, direction, message.kind, &packet, turn);
@@ -37,13 +40,13 @@ impl Cluster {
         match (message.kind, &packet.body) {
             (BusKind::Ping | BusKind::Meet, _) => {
                 self.send_ping(sender, direction, BusKind::Pong, turn);
-                self.read_heartbeat(sender, &packet, turn);
+                self.read_heartbeat(message.packet, &packet, turn);
             }
             (BusKind::Pong, _) => {
                 if direction == BusDirection::Out {
                     self.process_pong(sender, turn);
                 }
-                self.read_heartbeat(sender, &packet, turn);
+                self.read_heartbeat(message.packet, &packet, turn);
             }
             (BusKind::Fail, PacketBody::Fail(about)) => self.process_fail(*about, turn),
             (BusKind::FailoverAuthRequest, _) => {
@@ -70,7 +73,7 @@ impl Cluster {
                 | BusKind::Publish
                 | BusKind::PublishShard,
                 PacketBody::Nothing
-                | PacketBody::Gossip(_)
+                | PacketBody::Gossip
                 | PacketBody::Fail(_)
                 | PacketBody::Update(..)
                 | PacketBody::Refusal(..)
@@ -146,7 +149,8 @@ impl Cluster {
     }
 
     /// Processes the role, slots, epoch and gossip of a PING or PONG.
-    fn read_heartbeat(&mut self, sender: NodeId, packet: &Packet, turn: &mut EventLoopTurn<'_>) {
+    fn read_heartbeat(&mut self, id: PacketId, packet: &Packet, turn: &mut EventLoopTurn<'_>) {
+        let sender = packet.sender;
         let was_replica = !self.node(sender).is_primary();
         let node = self.node_mut(sender);
         node.meet_pending = false;
@@ -170,13 +174,14 @@ impl Cluster {
                 self.sender_is_replica(sender, primary, packet, turn);
             }
         }
-        let known = self.slots_id(sender, turn.packets);
-        if packet.replicaof.is_none() && (was_replica || known != packet.slots) {
+        if packet.replicaof.is_none()
+            && (was_replica || !self.owns_exactly(sender, packet.slots, turn.packets))
+        {
             self.update_slots_config_with(sender, packet.config_epoch, packet.slots, turn);
             self.send_update_if_stale(sender, packet, turn);
         }
         self.handle_config_epoch_collision(sender, packet, turn);
-        self.process_gossip_section(sender, packet, turn);
+        self.process_gossip_section(sender, id, turn);
         self.process_forgotten_nodes(packet, turn);
         self.node_mut(sender).shard = packet.shard;
     }

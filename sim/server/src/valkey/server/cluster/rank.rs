@@ -1,6 +1,8 @@
 //! A replica's rank and the resulting election delay (`clusterGetReplicaRank`, 8.0.1,
 //! cluster_legacy.c:4391; `clusterGetFailedPrimaryRank`, 8.1).
 
+use std::collections::BTreeSet;
+
 use super::Cluster;
 use crate::valkey::{
     ClusterRules, ElectionDelay, EventLoopTurn, InjectedDefect, NodeId, RandomSource,
@@ -60,11 +62,16 @@ impl ElectionDelayTerms {
 
     /// Returns the random part of the delay. By default each node gets a different value, so that
     /// no two stand for election at once.
-    pub(super) fn jitter(self, me: NodeId, chance: &mut dyn RandomSource) -> Duration {
+    pub(super) fn jitter(
+        self,
+        me: NodeId,
+        nodes: usize,
+        chance: &mut dyn RandomSource,
+    ) -> Duration {
         match self.unit {
             0 => Duration::ZERO,
             unit => {
-                let default = DefaultChoice::Always(unit * u64::from(me.0) / 16);
+                let default = DefaultChoice::Always(unit * u64::from(me.0) / nodes.max(16) as u64);
                 Duration::millis(chance.below("election-wait", unit, default))
             }
         }
@@ -123,19 +130,16 @@ impl Cluster {
         let factor = u64::from(config.cluster_replica_validity_factor);
         let max_age = config.cluster_node_timeout.times(factor);
         let (shard, now) = (self.myself().shard, turn.now);
-        let has_replica = |primary: NodeId| {
-            let mut all = self.nodes.iter();
-            all.any(|node| node.replicaof == Some(primary))
-        };
         let first = |id: &NodeId| {
             let node = self.node(*id);
-            node.is_failed()
+            *id != self.me
+                && node.is_failed()
                 && node.votes()
                 && node.shard < shard
                 && (factor == 0 || now.since(node.failed_at) <= max_age)
-                && has_replica(*id)
         };
-        self.others().filter(first).count() as u64
+        let primaries = self.nodes.iter().filter_map(|node| node.replicaof);
+        primaries.filter(first).collect::<BTreeSet<_>>().len() as u64
     }
 
     /// Returns whether this is the best replica (9.1): it has rank zero and data, and all siblings

@@ -9,6 +9,25 @@ use rebound_engine::Duration;
 /// `CLUSTER_REPLICA_MIGRATION_DELAY`: the time for which a primary must have been orphaned.
 const MIGRATION_DELAY: Duration = Duration::secs(5);
 
+/// The replica counts that `clusterCron` computes in every run. They are kept until a role, a `FAIL`
+/// flag or a slot's owner changes.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct ReplicaCensus {
+    is_current: bool,
+    /// By node: `clusterCountNonFailingReplicas`.
+    working: Vec<u16>,
+    /// `max_replicas`, among the primaries that have not failed.
+    most: u16,
+    /// `orphaned_primaries` is not zero.
+    has_orphans: bool,
+}
+
+impl ReplicaCensus {
+    pub(super) fn invalidate(&mut self) {
+        self.is_current = false;
+    }
+}
+
 impl Cluster {
     /// Sets a node's primary. A primary is a migration target if it has had replicas, or took over
     /// from one that had (`CLUSTER_NODE_MIGRATE_TO`; `clusterNodeAddReplica`,
@@ -18,6 +37,7 @@ impl Cluster {
         if before == primary {
             return;
         }
+        self.census.invalidate();
         if let Some(before) = before
             && self.replicas(before).next().is_none()
         {
@@ -41,12 +61,16 @@ impl Cluster {
     /// `nodes.conf`, primaries with slots that the file lists after a replica.
     pub(super) fn mark_migration_targets(&mut self, loaded: bool) {
         let mut replicas = false;
-        for node in (0..self.nodes.len() as u16).map(NodeId) {
-            let has_some = self.replicas(node).next().is_some();
-            let about = self.node_mut(node);
-            about.migrate_to = has_some || loaded && replicas && about.slots > 0;
+        for about in &mut self.nodes {
+            about.migrate_to = loaded && replicas && about.slots > 0;
             replicas |= about.replicaof.is_some();
         }
+        for index in 0..self.nodes.len() {
+            if let Some(primary) = self.nodes[index].replicaof {
+                self.node_mut(primary).migrate_to = true;
+            }
+        }
+        self.census.invalidate();
     }
 
     /// Returns the replicas of `primary`, in ID order.
@@ -55,10 +79,29 @@ impl Cluster {
         all.filter(move |node| self.node(*node).replicaof == Some(primary))
     }
 
-    /// `clusterCountNonFailingReplicas`
-    fn working_replicas(&self, primary: NodeId) -> usize {
-        let all = self.replicas(primary);
-        all.filter(|node| !self.node(*node).is_failed()).count()
+    fn take_census(&mut self) {
+        let working = &mut self.census.working;
+        working.clear();
+        working.resize(self.nodes.len(), 0);
+        let replicas = self.nodes.iter().filter(|node| !node.is_failed());
+        for primary in replicas.filter_map(|node| node.replicaof) {
+            working[usize::from(primary.0)] += 1;
+        }
+        let (mut has_orphans, mut most) = (false, 0);
+        for id in self.others() {
+            let node = self.node(id);
+            if node.is_primary() && !node.is_failed() {
+                has_orphans |= self.is_orphaned(id) && node.slots > 0;
+                most = most.max(self.working_replicas(id));
+            }
+        }
+        self.census.has_orphans = has_orphans;
+        self.census.most = most;
+        self.census.is_current = true;
+    }
+
+    fn working_replicas(&self, primary: NodeId) -> u16 {
+        self.census.working[usize::from(primary.0)]
     }
 
     /// Returns whether a working primary is a migration target without working replicas.
@@ -77,6 +120,9 @@ impl Cluster {
         let Some(my_primary) = self.myself().replicaof else {
             return;
         };
+        if !self.census.is_current {
+            self.take_census();
+        }
         let own = self.working_replicas(my_primary);
         if !turn.config.cluster_allow_replica_migration
             || own < 2
@@ -84,13 +130,8 @@ impl Cluster {
         {
             return;
         }
-        let primaries = self.others().filter(|node| self.node(*node).is_primary());
-        let (mut orphaned, mut most) = (false, 0);
-        for node in primaries.filter(|node| !self.node(*node).is_failed()) {
-            orphaned |= self.is_orphaned(node) && self.node(node).slots > 0;
-            most = most.max(self.working_replicas(node));
-        }
-        if !orphaned || own < most || self.state != ClusterHealth::Ok {
+        let most = self.census.most;
+        if !self.census.has_orphans || own < most || self.state != ClusterHealth::Ok {
             return;
         }
         let reachable = |node: &NodeId| self.node(*node).health == NodeFailureFlag::Reachable;
@@ -101,7 +142,7 @@ impl Cluster {
         self.choose_orphan(most, turn);
     }
 
-    fn choose_orphan(&mut self, most: usize, turn: &mut EventLoopTurn<'_>) {
+    fn choose_orphan(&mut self, most: u16, turn: &mut EventLoopTurn<'_>) {
         let mut target = None;
         let mut candidate = self.me;
         for node in (0..self.nodes.len() as u16).map(NodeId) {
@@ -110,14 +151,15 @@ impl Cluster {
                 target = Some(node);
             }
             // A failed replica can be the candidate too, and then no replica migrates.
-            if self.node(node).is_primary()
-                && self.working_replicas(node) == most
-                && let Some(first) = self.replicas(node).next()
+            if let Some(primary) = self.node(node).replicaof
+                && self.node(primary).is_primary()
+                && self.working_replicas(primary) == most
             {
-                candidate = candidate.min(first);
+                candidate = candidate.min(node);
             }
-            let since = &mut self.node_mut(node).orphaned_at;
-            *since = is_orphaned.then(|| since.unwrap_or(turn.now));
+            if is_orphaned != self.node(node).orphaned_at.is_some() {
+                self.node_mut(node).orphaned_at = is_orphaned.then_some(turn.now);
+            }
         }
         if let Some(target) = target
             && candidate == self.me

@@ -2,6 +2,7 @@
 
 use super::Cluster;
 use super::packet::{ClusterBusPackets, SlotBitmapId};
+use super::peer_summary::PeerSummary;
 use crate::valkey::slot_set::SlotSet;
 use crate::valkey::{HASH_SLOTS, HashSlot, NodeId, SlotRange};
 
@@ -89,7 +90,14 @@ impl SlotTable {
         let first = slots.first;
         let new = [SlotRun { first, owner }].into_iter();
         (self.runs).splice(from..until, new.chain((!ends_here).then_some(rest)));
-        self.runs.dedup_by_key(|run| run.owner);
+        // Only the new run can have the same owner as a neighbour.
+        for index in [from + 1, from] {
+            if (1..self.runs.len()).contains(&index)
+                && self.runs[index].owner == self.runs[index - 1].owner
+            {
+                self.runs.remove(index);
+            }
+        }
     }
 
     /// Returns all assigned slots as maximal ranges with their owners, in order.
@@ -122,11 +130,6 @@ impl SlotTable {
         let node = self.of(slots.first)?;
         let mut parts = self.within(slots);
         parts.all(|(_, owner)| owner == Some(node)).then_some(node)
-    }
-
-    pub(super) fn count(&self, node: NodeId) -> u32 {
-        let of_node = self.ranges_of(node);
-        of_node.map(SlotRange::count).sum()
     }
 
     /// Returns whether every slot has an owner.
@@ -164,6 +167,7 @@ impl Cluster {
         let had_none = about.slots == 0;
         about.slots += slots.count();
         about.slots_id = None;
+        self.census.invalidate();
         if had_none {
             self.on_first_slot(node);
         }
@@ -176,8 +180,10 @@ impl Cluster {
                 let about = &mut self.nodes[usize::from(node.0)];
                 about.slots -= part.count();
                 about.slots_id = None;
+                self.summaries[usize::from(node.0)] = PeerSummary::STALE;
             }
         }
+        self.census.invalidate();
         self.owners.set(slots, None);
         self.unsubscribe_from_slots(slots);
     }
@@ -211,6 +217,24 @@ impl Cluster {
         id
     }
 
+    /// Returns whether `node` has these slots and no others.
+    pub(super) fn owns_exactly(
+        &mut self,
+        node: NodeId,
+        slots: SlotBitmapId,
+        packets: &ClusterBusPackets,
+    ) -> bool {
+        if let Some(id) = self.node(node).slots_id {
+            return id == slots;
+        }
+        let ranges = packets.slot_ranges(slots);
+        let count: u32 = ranges.iter().copied().map(SlotRange::count).sum();
+        let is_same = count == self.node(node).slots
+            && (ranges.iter()).all(|range| self.owners.of_all(*range) == Some(node));
+        self.node_mut(node).slots_id = is_same.then_some(slots);
+        is_same
+    }
+
     /// `migrating_slots_to`
     pub(super) fn migrating_to(&self, slot: HashSlot) -> Option<NodeId> {
         partner(&self.migrating, slot)
@@ -224,7 +248,7 @@ impl Cluster {
     /// Returns the longest range from `first` that can be processed as a unit: its slots have one
     /// owner, and are all inside or all outside `claimed`. A migrating or importing slot is a range
     /// by itself.
-    pub(super) fn uniform_range(&self, first: HashSlot, claimed: &SlotSet) -> SlotRange {
+    pub(super) fn uniform_range(&self, first: HashSlot, claimed: &[SlotRange]) -> SlotRange {
         let on_the_move = self.migrating.iter().chain(&self.importing);
         let next_moving = on_the_move
             .map(|(slot, _)| *slot)
@@ -235,7 +259,12 @@ impl Cluster {
             Some(moving) if moving == first => first,
             Some(moving) => HashSlot(moving.0 - 1),
         };
-        let until = claimed.end_of_run(first).min(not_moving);
+        let same_claim = match claimed.get(claimed.partition_point(|range| range.last < first)) {
+            None => SlotRange::ALL.last,
+            Some(range) if range.first <= first => range.last,
+            Some(range) => HashSlot(range.first.0 - 1),
+        };
+        let until = same_claim.min(not_moving);
         let same_owner = SlotRange { first, last: until };
         let mut parts = self.owners.within(same_owner);
         parts.next().map_or(same_owner, |(slots, _)| slots)
@@ -290,7 +319,6 @@ mod tests {
             for node in [NodeId(0), NodeId(1)] {
                 let its = |slot: &HashSlot| table[usize::from(slot.0)].is_some_and(|of: SlotAssignment| of.node == node);
                 let slots: Vec<_> = SlotRange::ALL.iter().filter(its).collect();
-                prop_assert_eq!(owners.count(node), slots.len() as u32);
                 prop_assert_eq!(owners.slots_of(node).ranges().flat_map(SlotRange::iter).collect::<Vec<_>>(), slots);
             }
             prop_assert_eq!(owners.cover_all(), !table.contains(&None));

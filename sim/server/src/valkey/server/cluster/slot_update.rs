@@ -51,10 +51,9 @@ impl Cluster {
         self.scratch.clear();
         let mut next = 0;
         while next < HASH_SLOTS {
-            let bitmap = turn.packets.slots(slots);
-            let range = self.uniform_range(HashSlot(next), bitmap);
+            let range = self.uniform_range(HashSlot(next), turn.packets.slot_ranges(slots));
             next = range.last.0 + 1;
-            if !bitmap.contains(range.first) {
+            if !turn.packets.slots(slots).contains(range.first) {
                 self.slots_not_claimed(range, sender, epoch, turn);
                 continue;
             }

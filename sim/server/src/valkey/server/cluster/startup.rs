@@ -7,6 +7,8 @@ use super::election::Election;
 use super::manual_failover::ManualFailover;
 use super::membership::PeerStatus;
 use super::node::{ClusterNode, NodeFailureFlag};
+use super::peer_summary::PeerSummary;
+use super::replica_migration::ReplicaCensus;
 use super::slot_table::SlotTable;
 use super::{Cluster, ClusterTodoFlags, ServerView};
 use crate::valkey::server::boot::INITIAL_OFFSET;
@@ -59,6 +61,9 @@ impl Cluster {
             me,
             spec,
             nodes: Vec::new(),
+            summaries: Vec::new(),
+            table: Vec::new(),
+            census: ReplicaCensus::default(),
             owners: SlotTable::default(),
             migrating: Vec::new(),
             importing: Vec::new(),
@@ -83,6 +88,7 @@ impl Cluster {
             migrated: Vec::new(),
             blacklist: Vec::new(),
             scratch: Default::default(),
+            due: Vec::new(),
         };
         cluster.form();
         cluster
@@ -94,6 +100,7 @@ impl Cluster {
         let spec = self.spec.clone();
         self.clear_volatile_state();
         self.nodes.clear();
+        self.nodes.reserve_exact(spec.replica_of.len());
         self.owners = SlotTable::default();
         for (index, replicaof) in spec.replica_of.iter().enumerate() {
             let root = self.root(NodeId(index as u16));
@@ -106,6 +113,9 @@ impl Cluster {
             }
             self.nodes.push(node);
         }
+        self.summaries.clear();
+        self.summaries.resize(self.nodes.len(), PeerSummary::STALE);
+        self.list_nodes();
         let mut epoch = 0;
         for primaries in [true, false] {
             for (node, alone) in self.nodes.iter_mut().zip(&spec.alone) {
@@ -164,6 +174,9 @@ impl Cluster {
             // `boot` loads these from `nodes.conf`, which `form` rewrites for each run.
             disk: _,
             nodes: _,
+            summaries: _,
+            table: _,
+            census: _,
             owners: _,
             migrating: _,
             importing: _,
@@ -173,6 +186,7 @@ impl Cluster {
             size: _,
             // Overwritten before it is read.
             scratch: _,
+            due: _,
         } = self;
         *election = Election::default();
         *manual = ManualFailover::default();
@@ -256,7 +270,7 @@ impl Cluster {
         self.importing.clone_from(&self.disk.importing);
         self.current_epoch = self.disk.current_epoch;
         self.last_vote_epoch = self.disk.last_vote_epoch;
-        for (index, (node, line)) in self.nodes.iter_mut().zip(&self.disk.lines).enumerate() {
+        for (node, line) in self.nodes.iter_mut().zip(&self.disk.lines) {
             let offset = node.offset;
             *node = ClusterNode::new(line.shard);
             node.offset = offset;
@@ -274,8 +288,14 @@ impl Cluster {
             };
             node.ping_sent = line.pinged.then_some(now);
             node.pong_received = now;
-            node.slots = self.owners.count(NodeId(index as u16));
         }
+        for (slots, owner) in self.owners.within(SlotRange::ALL) {
+            if let Some(owner) = owner {
+                self.nodes[usize::from(owner.0)].slots += slots.count();
+            }
+        }
+        self.summaries.fill(PeerSummary::STALE);
+        self.list_nodes();
     }
 
     /// `clusterSaveConfig`

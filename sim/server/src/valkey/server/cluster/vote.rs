@@ -70,7 +70,7 @@ impl Cluster {
 
     /// Returns a node that owns one of the packet's slots under a later epoch.
     pub(super) fn later_owner(&self, packet: &Packet, turn: &EventLoopTurn<'_>) -> Option<NodeId> {
-        let claimed = turn.packets.slots(packet.slots).ranges();
+        let claimed = turn.packets.slot_ranges(packet.slots).iter().copied();
         let mut owners = claimed.flat_map(|slots| self.owners.claims_within(slots));
         owners.find_map(|(_, owner)| {
             let SlotAssignment { node, claims } = owner?;

@@ -124,14 +124,13 @@ impl TestNode {
 
     /// Delivers a PING from `sender` that gossips about `node`.
     fn receive_gossip(&mut self, sender: NodeId, node: NodeId, health: NodeFailureFlag) {
-        let begin = self.payloads.packets.gossip_len();
-        self.payloads.packets.push_gossip(Gossip {
+        self.payloads.packets.draft.begin(self.cluster.nodes.len());
+        self.payloads.packets.draft.push(Gossip {
             node,
             health,
             pong_received: (self.now.0 / 1_000_000_000) as u32,
         });
-        let gossip = self.payloads.packets.gossip_since(begin);
-        let packet = self.packet_from(sender, PacketBody::Gossip(gossip));
+        let packet = self.packet_from(sender, PacketBody::Gossip);
         self.receive(packet);
     }
 
@@ -144,7 +143,7 @@ impl TestNode {
             (message.kind == kind).then_some(message.packet)
         };
         let ids = self.effects.iter().filter_map(packet);
-        ids.map(|id| self.payloads.packets.get(id)).collect()
+        ids.filter_map(|id| self.payloads.packets.get(id)).collect()
     }
 }
 
@@ -291,19 +290,40 @@ fn gossip_is_about_any_nodes_or_about_neighbours_from_9_1_on() {
         let mut sets = std::collections::BTreeSet::new();
         for _ in 0..200 {
             node.turn(|cluster, turn| cluster.send_ping(D, BusDirection::Out, BusKind::Ping, turn));
-            let last = node.sent(BusKind::Ping).pop().expect("a PING");
-            let PacketBody::Gossip(gossip) = &last.body else {
-                panic!("a PING has gossip")
+            let Some(Effect::BusSend(_, _, ping)) = node.effects.pop() else {
+                panic!("a PING is sent")
             };
-            let mut about: Vec<_> = gossip
-                .clone()
-                .map(|at| node.payloads.packets.gossip(at).node.0)
-                .collect();
+            let gossip = node.payloads.packets.gossip(ping.packet);
+            let mut about: Vec<_> = gossip.iter().map(|entry| entry.node.0).collect();
             about.sort_unstable();
             assert_eq!(about.len(), 3, "{version}");
             sets.insert(about);
         }
         assert_eq!(sets.len() <= 12, neighbours, "{version}: {}", sets.len());
+    }
+}
+
+#[test]
+fn a_large_cluster_gossips_about_a_tenth_of_its_nodes_and_all_that_may_have_failed() {
+    for version in ["8.0.1", "9.1"] {
+        let mut node = TestNode::new(version, C, 500, Duration::secs(2));
+        node.cluster.node_mut(E).health = NodeFailureFlag::PossiblyFailing;
+        node.cluster.pfail_nodes = 1;
+        for _ in 0..20 {
+            node.turn(|cluster, turn| cluster.send_ping(D, BusDirection::Out, BusKind::Ping, turn));
+            let Some(Effect::BusSend(_, _, ping)) = node.effects.pop() else {
+                panic!("a PING is sent")
+            };
+            let gossip = node.payloads.packets.gossip(ping.packet);
+            let about: std::collections::BTreeSet<_> = gossip.iter().map(|it| it.node).collect();
+            // A row of 52 can contain all of C, D and E.
+            assert!((50..=51).contains(&about.len()), "{version}: {about:?}");
+            assert_eq!(about.len(), gossip.len(), "{version}");
+            assert_eq!(
+                [C, D, E].map(|it| about.contains(&it)),
+                [false, false, true]
+            );
+        }
     }
 }
 

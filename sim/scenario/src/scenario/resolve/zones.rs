@@ -1,0 +1,117 @@
+//! Validation of zones, and of the actions that target one.
+
+use super::names::NameTable;
+use super::{FieldError, Result, check};
+use crate::scenario::format::{ActionSpec, ScenarioFile};
+use crate::scenario::plan::TimelineAction;
+use crate::scenario::zones::{INSIDE, ZoneId, ZoneLayout};
+use rebound_server::text::{no_such, quoted};
+
+/// The maximum number of actions on single nodes in a scenario. A run numbers its faults with 16
+/// bits.
+const MAX_NODE_ACTIONS: usize = 60_000;
+
+/// Collects the zones of the nodes and the client groups.
+pub(super) fn layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
+    let mut zones = ZoneLayout::default();
+    for (index, node) in scenario.nodes.iter().enumerate() {
+        let path = || format!("nodes[{index}].zone");
+        let zone = node.zone.as_ref().map(|it| intern(&mut zones, &path(), it));
+        zones.nodes.push(zone.transpose()?);
+    }
+    for (index, group) in scenario.clients.iter().enumerate() {
+        let path = || format!("clients[{index}].zone");
+        let zone = group
+            .zone
+            .as_ref()
+            .map(|it| intern(&mut zones, &path(), it));
+        zones.groups.push(zone.transpose()?);
+    }
+    Ok(zones)
+}
+
+fn intern(zones: &mut ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
+    check::identifier(path, name)?;
+    Ok(zones.find(name).unwrap_or_else(|| {
+        zones.names.push(name.to_owned());
+        ZoneId(zones.names.len() as u16 - 1)
+    }))
+}
+
+/// Resolves a zone's name, without its prefix.
+pub(super) fn named(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
+    zones.find(name).ok_or_else(|| {
+        let names: Vec<&str> = zones.iter().map(|zone| zones.name(zone)).collect();
+        let message = if names.is_empty() {
+            let name = quoted(name);
+            format!("no zone {name}: expected a \"zone\" at some node, or \"zones\" in \"cluster\"")
+        } else {
+            no_such("zone", "zones", name, &names)
+        };
+        FieldError::new(path, message)
+    })
+}
+
+/// Returns the key and the `node` field of an action that can target a zone.
+fn target_mut(action: &mut ActionSpec) -> Option<(&'static str, &mut String)> {
+    match action {
+        ActionSpec::Refuse { node, .. } => Some(("refuse", node)),
+        ActionSpec::Pause { node, .. } => Some(("pause", node)),
+        ActionSpec::Slow { node, .. } => Some(("slow", node)),
+        ActionSpec::Crash { node, .. } => Some(("crash", node)),
+        ActionSpec::HostDown { node, .. } => Some(("host_down", node)),
+        ActionSpec::Restart { node, .. } => Some(("restart", node)),
+        ActionSpec::Terminate { node, .. } => Some(("terminate", node)),
+        ActionSpec::Command { .. }
+        | ActionSpec::Point { .. }
+        | ActionSpec::Sentinel { .. }
+        | ActionSpec::Cut(_)
+        | ActionSpec::Clog(_)
+        | ActionSpec::Spike { .. }
+        | ActionSpec::Loss { .. }
+        | ActionSpec::Reset { .. }
+        | ActionSpec::JumpClock { .. }
+        | ActionSpec::Send { .. } => None,
+    }
+}
+
+/// Resolves an action with `resolve`, once for each node if it targets a zone.
+pub(super) fn action(
+    path: &str,
+    written: &ActionSpec,
+    names: &NameTable<'_>,
+    mut resolve: impl FnMut(&ActionSpec) -> Result<TimelineAction>,
+) -> Result<TimelineAction> {
+    let mut single = written.clone();
+    let target = target_mut(&mut single);
+    let Some((kind, name)) = target.and_then(|(kind, it)| Some((kind, it.strip_prefix(INSIDE)?)))
+    else {
+        return resolve(written);
+    };
+    let path = format!("{path}.{kind}.node");
+    let zone = named(&names.zones, &path, name)?;
+    let mut actions = Vec::new();
+    for member in names.zones.nodes_in(zone) {
+        if let Some((_, node)) = target_mut(&mut single) {
+            names.node_name(member).clone_into(node);
+        }
+        actions.push(resolve(&single)?);
+    }
+    if actions.is_empty() {
+        bail!(path, "the zone has only clients: expected one with nodes");
+    }
+    Ok(TimelineAction::Zone(zone, actions))
+}
+
+pub(super) fn check_action_count<'a>(
+    actions: impl Iterator<Item = &'a TimelineAction>,
+) -> Result<()> {
+    let count = actions.count();
+    if count > MAX_NODE_ACTIONS {
+        bail!(
+            "timeline",
+            "{count} actions, counting each node of a zone: expected {MAX_NODE_ACTIONS} at most"
+        );
+    }
+    Ok(())
+}

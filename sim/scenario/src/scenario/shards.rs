@@ -1,0 +1,152 @@
+//! Expansion of `cluster.shards`, `cluster.replicas` and `cluster.zones` into a list of nodes.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value, json};
+
+use super::error::FieldError;
+use super::json_path::split_index;
+use super::resolve::MAX_NODES;
+
+/// The names of the zones, if a scenario gives only their number.
+const ZONE_LETTERS: &str = "abcdefghijklmnopqrstuvwxyz";
+
+/// For each node of an expanded document, its index in the author's `nodes`, if it is there.
+#[derive(Default)]
+pub(super) struct NodeOrigins(Vec<Option<usize>>);
+
+impl NodeOrigins {
+    /// Converts a path in the expanded document to one in the author's.
+    pub fn written_path(&self, path: &str) -> Option<String> {
+        let (index, rest) = split_index(path.strip_prefix("nodes")?)?;
+        Some(match self.0.get(index)? {
+            Some(written) => format!("nodes[{written}]{rest}"),
+            None => "cluster.shards".to_owned(),
+        })
+    }
+}
+
+/// Replaces the layout in `cluster` by the nodes that it describes, if there is one.
+///
+/// Node `shard-S-0` is the primary of shard `S`, and `shard-S-1` its first replica. An entry of
+/// `nodes` with such a name adds its fields to that node. Other entries follow the generated ones.
+pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeOrigins, FieldError> {
+    let Some(Value::Object(cluster)) = root.get_mut("cluster") else {
+        return Ok(NodeOrigins::default());
+    };
+    let [shards, replicas, zones] =
+        ["shards", "replicas", "zones"].map(|key| cluster.remove(key).filter(|it| !it.is_null()));
+    let Some(shards) = shards else {
+        let field = replicas.map(|_| "replicas").or(zones.map(|_| "zones"));
+        return field.map_or(Ok(NodeOrigins::default()), |field| {
+            Err(FieldError::new(
+                format!("cluster.{field}"),
+                format!("\"{field}\" applies to generated nodes: expected \"shards\" as well"),
+            ))
+        });
+    };
+    let shards = number("cluster.shards", &shards, 1, MAX_NODES)?;
+    let replicas = replicas.map_or(Ok(1), |it| {
+        number("cluster.replicas", &it, 0, MAX_NODES - 1)
+    })?;
+    let zones = zones.map_or(Ok(Vec::new()), zone_names)?;
+    let total = shards * (1 + replicas);
+    if total > MAX_NODES {
+        return Err(FieldError::new(
+            "cluster.shards",
+            format!(
+                "the shards and their replicas are {total} nodes: expected {MAX_NODES} at most"
+            ),
+        ));
+    }
+    let written = match root.remove("nodes") {
+        None | Some(Value::Null) => Vec::new(),
+        Some(Value::Array(written)) => written,
+        Some(_) => return Err(FieldError::new("nodes", "expected a list of nodes")),
+    };
+    let mut nodes = generate(shards, replicas, &zones);
+    let origins = merge(&mut nodes, written);
+    root.insert("nodes".to_owned(), nodes.into());
+    Ok(origins)
+}
+
+fn number(path: &str, value: &Value, least: usize, most: usize) -> Result<usize, FieldError> {
+    let number = value.as_u64().and_then(|it| usize::try_from(it).ok());
+    let problem = || FieldError::new(path, format!("expected a number from {least} to {most}"));
+    (number.filter(|it| (least..=most).contains(it))).ok_or_else(problem)
+}
+
+fn zone_names(zones: Value) -> Result<Vec<String>, FieldError> {
+    let Value::Array(listed) = zones else {
+        let count = number("cluster.zones", &zones, 1, ZONE_LETTERS.len()).map_err(|error| {
+            FieldError::new(error.path, format!("{}, or a list of names", error.message))
+        })?;
+        return Ok(ZONE_LETTERS.chars().take(count).map(String::from).collect());
+    };
+    if !(1..=MAX_NODES).contains(&listed.len()) {
+        let message = format!("{} zones: expected 1 to {MAX_NODES}", listed.len());
+        return Err(FieldError::new("cluster.zones", message));
+    }
+    let mut names: Vec<String> = Vec::new();
+    for (index, name) in listed.iter().enumerate() {
+        let path = format!("cluster.zones[{index}]");
+        let Some(name) = name
+            .as_str()
+            .filter(|it| !names.iter().any(|name| name == it))
+        else {
+            return Err(FieldError::new(
+                path,
+                "expected a name that no other zone has",
+            ));
+        };
+        super::resolve::check_identifier(&path, name)?;
+        names.push(name.to_owned());
+    }
+    Ok(names)
+}
+
+/// Returns each primary, followed by its replicas. Primaries take the zones in turn, and each
+/// replica is in the next zone. With too few zones, replicas share those that their primary is not
+/// in.
+fn generate(shards: usize, replicas: usize, zones: &[String]) -> Vec<Value> {
+    let node = |shard: usize, member: usize| {
+        let mut node = json!({"name": format!("shard-{shard}-{member}")});
+        if member > 0 {
+            node["replica_of"] = format!("shard-{shard}-0").into();
+        }
+        let distance = match (member, zones.len()) {
+            (_, 0) => return node,
+            (0, _) | (_, 1) => 0,
+            (_, count) => 1 + (member - 1) % (count - 1),
+        };
+        node["zone"] = zones[(shard + distance) % zones.len()].as_str().into();
+        node
+    };
+    (0..shards)
+        .flat_map(|shard| (0..=replicas).map(move |member| node(shard, member)))
+        .collect()
+}
+
+/// Merges the author's entries into the generated nodes. A second entry for a node is appended, so
+/// that validation reports the duplicate.
+fn merge(nodes: &mut Vec<Value>, written: Vec<Value>) -> NodeOrigins {
+    let names = nodes.iter().filter_map(|node| node["name"].as_str());
+    let mut generated: BTreeMap<String, usize> = names.map(str::to_owned).zip(0..).collect();
+    let mut origins = vec![None; nodes.len()];
+    for (origin, entry) in written.into_iter().enumerate() {
+        let index = entry["name"].as_str().and_then(|it| generated.remove(it));
+        match (index, entry) {
+            (Some(index), Value::Object(fields)) => {
+                for (key, value) in fields {
+                    nodes[index][key] = value;
+                }
+                origins[index] = Some(origin);
+            }
+            (_, entry) => {
+                nodes.push(entry);
+                origins.push(Some(origin));
+            }
+        }
+    }
+    NodeOrigins(origins)
+}
