@@ -96,7 +96,7 @@ impl<M: Copy> Network<M> {
     /// before its first send.
     pub fn clear_nodelay(&mut self, conn: ConnId) {
         if let Some(index) = self.live(conn) {
-            self.connections[index].nagle = Some(NagleState::default());
+            self.connections[index].nagle = Some(NagleState::new(ConnectionSide::Initiator));
         }
     }
 

@@ -1,6 +1,6 @@
 //! The send path: coalescing of writes into segments, and the draws for each segment.
 
-use crate::connection::{NagleDecision, PipePayload, SegmentTiming, TcpState};
+use crate::connection::{NagleDecision, NagleState, PipePayload, SegmentTiming, TcpState};
 use crate::network::Network;
 use crate::types::{ConnId, ConnectionSide, NetEvent};
 use rebound_engine::{Scheduler, Time};
@@ -52,6 +52,40 @@ impl<M: Copy> Network<M> {
         }
     }
 
+    /// Sets or clears `TCP_NODELAY` at `side`. Setting it transmits the held-back segments at `at`.
+    ///
+    /// Nagle's algorithm applies to one end of a connection. If neither has the option, that is the
+    /// acceptor.
+    pub fn set_nodelay<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        at: Time,
+        conn: ConnId,
+        side: ConnectionSide,
+        nodelay: bool,
+    ) {
+        let Some(index) = self.live(conn) else {
+            return;
+        };
+        let connection = &mut self.connections[index];
+        let ends = |nagle: &mut NagleState| {
+            if nagle.sender == side {
+                nodelay
+            } else {
+                !nodelay && side == ConnectionSide::Acceptor
+            }
+        };
+        if let Some(mut nagle) = connection.nagle.take_if(ends) {
+            let pipe = &mut connection.pipes[nagle.sender.sends().index()];
+            if nagle.release(pipe, &mut self.items, at.max(sched.now()), &self.timers) {
+                self.arm(sched, index, nagle.sender.other());
+            }
+        }
+        if !nodelay {
+            (self.connections[index].nagle).get_or_insert(NagleState::new(side));
+        }
+    }
+
     /// The general send path, for messages, FINs and resets.
     #[inline(never)]
     pub(super) fn transmit<E: Copy + From<NetEvent>>(
@@ -75,7 +109,9 @@ impl<M: Copy> Network<M> {
             Some(last) if last.timing.sent_at == at => NagleDecision::With(last.timing),
             Some(_) | None => NagleDecision::At(at),
         };
-        if let (Some(nagle), ConnectionSide::Initiator) = (&mut connection.nagle, side) {
+        if let Some(nagle) = &mut connection.nagle
+            && nagle.sender == side
+        {
             placement = match content {
                 PipePayload::Message(_) => nagle.place_message(pipe, &self.items, at),
                 PipePayload::Fin | PipePayload::Rst => {
@@ -113,7 +149,7 @@ impl<M: Copy> Network<M> {
         let connection = &mut self.connections[index];
         let new = connection.nagle.is_some() && !joined;
         if new && connection.update_acks(&mut self.items, side, timing, &self.timers) {
-            self.arm(sched, index, ConnectionSide::Acceptor);
+            self.arm(sched, index, side);
         }
         if timing.is_late(self.timers.retries_limit) {
             self.arm_retries(sched, index, side, at);

@@ -11,7 +11,9 @@ use rebound_net::HostId;
 use rebound_sim::real::{ConnectDestination, Effect};
 use rebound_sim::scenario::{Trigger, TriggerMessage};
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{Command, FailoverState, Message, NodeId, Reply, Request, RequestTag};
+use rebound_sim::valkey::{
+    AddressBook, Command, FailoverState, Message, NodeId, Reply, Request, RequestTag,
+};
 use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -30,14 +32,16 @@ const SEGMENT_BYTES: usize = 16 << 10;
 pub(super) struct PeerLink {
     /// The other end, once the connection has been accepted.
     pub(super) peer: Option<FileId>,
-    /// On the initiator's end: the host that dials, and whether it uses Nagle's algorithm.
-    origin: Option<(HostId, bool)>,
+    /// On the initiator's end: the host that dials.
+    origin: Option<HostId>,
     /// On the initiator's end: the host that has accepted.
     target: Option<HostId>,
     /// The payloads of the messages on their way to this end.
     arriving: VecDeque<Vec<u8>>,
     /// While the world has no connection for this end: the effects that wait for it.
     held: Option<Vec<Effect>>,
+    /// True if the world has been told that this end lacks `TCP_NODELAY`.
+    nagle: bool,
     /// True if both ends are the client ports of nodes, and `PSYNC` has not been answered yet.
     in_handshake: bool,
     /// True if `PSYNC` has been answered.
@@ -52,7 +56,7 @@ fn handshake_message(
     sender: NodeId,
     ids: &mut ReplicationAndShardIds,
 ) -> Option<Message> {
-    // A replica's pipelined `REPLCONF`s, and a backlog behind `+CONTINUE`, count as the first part.
+    // Pipelined replies, and a backlog behind `+CONTINUE`, count as the first part.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
     let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
     let tag = RequestTag::own(0);
@@ -62,6 +66,7 @@ fn handshake_message(
         let command = match words[..] {
             ["PING"] => Command::Ping,
             ["AUTH", ..] => Command::Auth,
+            ["REPLCONF", "listening-port", _] => Command::ReplConfAddress(AddressBook::of(sender)),
             ["REPLCONF", option, ..] if option != "ACK" => Command::ReplConfCapa,
             ["PSYNC", replid, offset, ref rest @ ..] => Command::Psync {
                 replid: (replid != "?").then(|| ids.replid(replid, sender)),
@@ -121,13 +126,7 @@ impl PeerLink {
 
 impl RealServerDeployment {
     /// Handles a server's `connect`.
-    pub(super) fn dial(
-        &mut self,
-        socket: FileId,
-        to: SocketAddrV4,
-        nodelay: bool,
-        effects: &mut Vec<Effect>,
-    ) {
+    pub(super) fn dial(&mut self, socket: FileId, to: SocketAddrV4, effects: &mut Vec<Effect>) {
         let party = self.servers[owner(socket)].party;
         let ip = *to.ip();
         let Some((mut to, on_bus)) = addresses::destination(&self.plan, to) else {
@@ -144,10 +143,8 @@ impl RealServerDeployment {
             InstanceId::Node(node) if on_bus => self.plan.bus_host(node),
             InstanceId::Node(_) | InstanceId::Sentinel(_) => self.plan.names().party_host(party),
         };
-        // Other connections set `TCP_NODELAY` later, or send one message at a time.
-        let nagle = on_bus && !nodelay;
         let link = PeerLink {
-            origin: Some((from, nagle)),
+            origin: Some(from),
             in_handshake: !on_bus && matches!(party, InstanceId::Node(_)),
             ..PeerLink::default()
         };
@@ -156,7 +153,6 @@ impl RealServerDeployment {
             socket: socket.0.into(),
             from,
             to,
-            nagle,
         });
     }
 
@@ -189,7 +185,7 @@ impl RealServerDeployment {
     /// Holds back the output of all connections until the world has made them again.
     pub(super) fn detach_links(&mut self) {
         for link in self.links.values_mut() {
-            link.held = Some(Vec::new());
+            (link.held, link.nagle) = (Some(Vec::new()), false);
         }
     }
 
@@ -200,14 +196,9 @@ impl RealServerDeployment {
             .iter()
             .filter(|(socket, _)| owner(**socket) == server)
         {
-            if let (Some((from, nagle)), Some(target)) = (link.origin, link.target) {
+            if let (Some(from), Some(target)) = (link.origin, link.target) {
                 let (socket, to) = (socket.0.into(), ConnectDestination::Host(target));
-                effects.push(Effect::Dial {
-                    socket,
-                    from,
-                    to,
-                    nagle,
-                });
+                effects.push(Effect::Dial { socket, from, to });
             }
         }
     }
@@ -221,8 +212,14 @@ impl RealServerDeployment {
         effects.extend(held.into_iter().flatten());
     }
 
-    /// Sends what a server has written.
-    pub(super) fn send_on_link(&mut self, socket: FileId, bytes: &[u8], effects: &mut Vec<Effect>) {
+    /// Sends what a server has written, with or without `TCP_NODELAY`.
+    pub(super) fn send_on_link(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+        nodelay: bool,
+        effects: &mut Vec<Effect>,
+    ) {
         let server = &self.servers[owner(socket)];
         let failing_over = (server.process.as_ref())
             .is_some_and(|process| process.monitor.belief().failover != FailoverState::NoFailover);
@@ -252,11 +249,12 @@ impl RealServerDeployment {
                 effects.extend(awaited.map(|name| Effect::Trigger(Trigger::Sends(node, name))));
             }
             let after = Duration((index * SEGMENT_BYTES) as u64);
-            (link.held.as_mut().unwrap_or(effects)).push(Effect::Send(
-                socket.0.into(),
-                message,
-                after,
-            ));
+            let outbox = link.held.as_mut().unwrap_or(effects);
+            if link.nagle == nodelay {
+                link.nagle = !nodelay;
+                outbox.push(Effect::NoDelay(socket.0.into(), nodelay));
+            }
+            outbox.push(Effect::Send(socket.0.into(), message, after));
             if let Some(peer) = link.peer.and_then(|peer| self.links.get_mut(&peer)) {
                 peer.arriving.push_back(segment.to_vec());
             }

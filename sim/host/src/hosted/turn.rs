@@ -235,13 +235,13 @@ impl RealServerDeployment {
         match output {
             KernelOutput::Log(line) => self.handle_log_line(index, &line, context),
             KernelOutput::Renamed => process.status_is_stale |= is_node,
-            KernelOutput::Wrote { socket, bytes } if Some(socket) == observer => {
+            KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == observer => {
                 process.machine.files.acknowledge(socket, bytes.len());
                 for (query, reply) in process.observer.receive(&bytes)? {
                     self.handle_observer_reply(index, query, reply, asked_offset, turn, context);
                 }
             }
-            KernelOutput::Wrote { socket, bytes } if Some(socket) == operator => {
+            KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == operator => {
                 process.machine.files.acknowledge(socket, bytes.len());
                 turn.operator_replies
                     .extend(process.operator.receive(&bytes)?);
@@ -452,17 +452,15 @@ impl RealServerDeployment {
                     .effects
                     .extend(host.map(|(host, _)| Effect::Listen(host, up)));
             }
-            KernelOutput::Connect {
-                socket,
-                to,
-                nodelay,
-            } => self.dial(socket, to, nodelay, context.effects),
-            KernelOutput::Wrote { socket, bytes } if self.clients.contains_key(&socket) => {
+            KernelOutput::Connect { socket, to } => self.dial(socket, to, context.effects),
+            KernelOutput::Wrote { socket, bytes, .. } if self.clients.contains_key(&socket) => {
                 self.client_output(socket, &bytes, replies, context)?;
             }
-            KernelOutput::Wrote { socket, bytes } => {
-                self.send_on_link(socket, &bytes, context.effects)
-            }
+            KernelOutput::Wrote {
+                socket,
+                bytes,
+                nodelay,
+            } => self.send_on_link(socket, &bytes, nodelay, context.effects),
             KernelOutput::Read { socket, count } => match self.clients.get_mut(&socket) {
                 Some(connection) => {
                     connection.unread = connection.unread.saturating_sub(count);

@@ -37,11 +37,12 @@ pub(crate) enum KernelOutput {
     Connect {
         socket: FileId,
         to: SocketAddrV4,
-        nodelay: bool,
     },
+    /// It has written to a socket. With `TCP_NODELAY`, consecutive writes are one item.
     Wrote {
         socket: FileId,
         bytes: Vec<u8>,
+        nodelay: bool,
     },
     /// It has read this many bytes, which opens the sender's window.
     Read {
@@ -390,18 +391,12 @@ impl OpenFileTable {
     }
 
     pub(super) fn connect(&mut self, id: FileId, to: SocketAddrV4) {
-        let file = self.get(id);
-        file.kind = FileKind::Stream(ByteStream {
+        self.get(id).kind = FileKind::Stream(ByteStream {
             peer: Some(to),
             connecting: true,
             ..ByteStream::default()
         });
-        let (socket, nodelay) = (id, file.nodelay);
-        self.output.push(KernelOutput::Connect {
-            socket,
-            to,
-            nodelay,
-        });
+        self.output.push(KernelOutput::Connect { socket: id, to });
     }
 
     /// Removes `count` bytes that the server has read from a stream.
@@ -452,16 +447,26 @@ impl OpenFileTable {
                 stream.error.get_or_insert(Errno::PIPE);
             }
         });
+        let nodelay = self.get(id).nodelay;
         // A failed write is still output: a reply that is never sent shows what the server executed.
         if let Some(reader) = pipe {
             self.receive(reader, bytes, None);
-        } else if let Some(KernelOutput::Wrote { socket, bytes: all }) = self.output.last_mut()
+        } else if let Some(KernelOutput::Wrote {
+            socket,
+            bytes: all,
+            nodelay: true,
+        }) = self.output.last_mut()
             && *socket == id
+            && nodelay
         {
             all.extend_from_slice(bytes);
         } else {
             let (socket, bytes) = (id, bytes.to_vec());
-            self.output.push(KernelOutput::Wrote { socket, bytes });
+            self.output.push(KernelOutput::Wrote {
+                socket,
+                bytes,
+                nodelay,
+            });
         }
         error.map_or(Ok(bytes.len()), Err)
     }
@@ -596,6 +601,24 @@ mod tests {
         files.acknowledge(socket, 3);
         assert_eq!(files.poll(socket, WRITABLE), WRITABLE);
         assert_eq!(files.write(socket, b"more"), Ok(3));
+    }
+
+    #[test]
+    fn writes_are_merged_only_with_nodelay() {
+        let (mut files, socket) = connection();
+        for (bytes, nodelay) in [(b"a", false), (b"b", false), (b"c", true), (b"d", true)] {
+            files.get(socket).nodelay = nodelay;
+            files.write(socket, bytes).unwrap();
+        }
+        let wrote = |(bytes, nodelay): (&str, bool)| KernelOutput::Wrote {
+            socket,
+            bytes: bytes.into(),
+            nodelay,
+        };
+        assert_eq!(
+            files.output,
+            [("a", false), ("b", false), ("cd", true)].map(wrote)
+        );
     }
 
     #[test]

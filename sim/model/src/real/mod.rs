@@ -214,8 +214,6 @@ pub enum Effect {
         from: HostId,
         /// The host that accepts it.
         to: ConnectDestination,
-        /// `true` if Nagle's algorithm delays the initiator's segments.
-        nagle: bool,
     },
     /// Send a message, this long after the end of the turn.
     Send(SocketId, Message, Duration),
@@ -242,6 +240,8 @@ pub enum Effect {
     Keepalive(SocketId, Option<TcpKeepalive>),
     /// The process has answered an [`Input::RawCommand`].
     Replied(RawReply),
+    /// Set or clear `TCP_NODELAY`. A new connection has it at both ends.
+    NoDelay(SocketId, bool),
 }
 
 /// A node at the end of a run.

@@ -370,12 +370,7 @@ impl ActiveRun<'_> {
                 let refusing = matches!(self.owner_of(host), HostProcess::Node(node) if self.node(node).refusing > 0);
                 self.state.net.listen(host, up && !refusing);
             }
-            Effect::Dial {
-                socket,
-                from,
-                to,
-                nagle,
-            } => {
+            Effect::Dial { socket, from, to } => {
                 let vacated = match to {
                     ConnectDestination::Vacated(_, address) => Some(address),
                     ConnectDestination::Host(_) | ConnectDestination::Name(_) => None,
@@ -394,9 +389,6 @@ impl ActiveRun<'_> {
                 if let Some(address) = vacated {
                     self.miss_if_vacated(conn, address, sched);
                 }
-                if nagle {
-                    self.state.net.clear_nodelay(conn);
-                }
                 let end = (process, conn, ConnectionSide::Initiator);
                 self.real().ends.insert(socket, end);
                 self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
@@ -414,6 +406,11 @@ impl ActiveRun<'_> {
             Effect::Keepalive(socket, options) => {
                 if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
                     self.state.net.set_keepalive(sched, conn, side, options);
+                }
+            }
+            Effect::NoDelay(socket, nodelay) => {
+                if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
+                    self.state.net.set_nodelay(sched, at, conn, side, nodelay);
                 }
             }
             Effect::Wake(other) => self.arm_real(other, sched),

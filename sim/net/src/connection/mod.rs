@@ -476,7 +476,7 @@ pub(super) struct Connection {
     pub ends: [TcpEndpointState; 2],
     /// Indexed by direction.
     pub pipes: [TcpPipe; 2],
-    /// `Some` if the initiator has not set `TCP_NODELAY`.
+    /// `Some` if an end has not set `TCP_NODELAY`.
     pub nagle: Option<NagleState>,
     pub handshake: Handshake,
     /// Indexed by side.

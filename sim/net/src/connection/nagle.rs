@@ -1,4 +1,4 @@
-//! Nagle's algorithm and delayed ACKs, for an initiator that has not set `TCP_NODELAY`.
+//! Nagle's algorithm and delayed ACKs, for an end that has not set `TCP_NODELAY`.
 //!
 //! A write is held back while a small segment is unacknowledged (RFC 896; `tcp_nagle_test`, Linux).
 //!
@@ -11,18 +11,20 @@ use super::{Connection, PipeItems, SegmentTiming, TcpPipe};
 use crate::types::{ConnectionSide, TcpTimers};
 use rebound_engine::{Duration, Time};
 
-/// The ACK state of both kernels, for the initiator's segments.
+/// The ACK state of both kernels, for one end's segments.
 #[derive(Copy, Clone)]
 pub(crate) struct NagleState {
+    /// The end that has not set `TCP_NODELAY`.
+    pub sender: ConnectionSide,
     /// The arrival of the latest segment.
     arrives_at: Time,
-    /// The latest time at which the initiator gets its ACK.
+    /// The latest time at which the sender gets its ACK.
     acknowledged_at: Time,
     /// The expiry of the delayed-ACK timer, or [`Time::NEVER`] if the ACK is not delayed.
     ack_timer_at: Time,
     /// The arrival of the previous segment, for whose ACK the latest one may be waiting.
     previous_arrives_at: Time,
-    /// `true` if the acceptor has replied since its delayed-ACK timer last expired.
+    /// `true` if the receiver has replied since its delayed-ACK timer last expired.
     ping_pong: bool,
 }
 
@@ -34,9 +36,11 @@ pub(crate) enum NagleDecision {
     With(SegmentTiming),
 }
 
-impl Default for NagleState {
-    fn default() -> Self {
+impl NagleState {
+    /// Returns the state of a sender with no unacknowledged segment.
+    pub fn new(sender: ConnectionSide) -> Self {
         NagleState {
+            sender,
             arrives_at: Time::ZERO,
             acknowledged_at: Time::ZERO,
             ack_timer_at: Time::NEVER,
@@ -44,9 +48,7 @@ impl Default for NagleState {
             ping_pong: false,
         }
     }
-}
 
-impl NagleState {
     /// Returns the segment for a message that is written at `at`.
     pub fn place_message<M>(
         &self,
@@ -77,7 +79,7 @@ impl NagleState {
     }
 
     /// Transmits the held-back segments at `at`, and returns whether there were any.
-    fn release<M>(
+    pub fn release<M>(
         &mut self,
         pipe: &mut TcpPipe,
         items: &mut PipeItems<M>,
@@ -110,7 +112,7 @@ impl NagleState {
         self.ack_timer_at = if delayed { ack_timer_at } else { Time::NEVER };
     }
 
-    /// Handles a piggybacked ACK that the acceptor sends at `at` and that arrives at `back_at`.
+    /// Handles a piggybacked ACK that the receiver sends at `at` and that arrives at `back_at`.
     /// Returns whether it releases held-back segments.
     fn answered<M>(
         &mut self,
@@ -143,7 +145,7 @@ impl NagleState {
 
 impl Connection {
     /// Updates the ACK state after `side` has sent a new segment. Returns whether that makes the
-    /// initiator transmit earlier.
+    /// other end transmit earlier.
     #[cold]
     pub(crate) fn update_acks<M>(
         &mut self,
@@ -152,11 +154,7 @@ impl Connection {
         timing: SegmentTiming,
         timers: &TcpTimers,
     ) -> bool {
-        let [forward, backward] = &mut self.pipes;
-        let pipe = match side {
-            ConnectionSide::Initiator => &*forward,
-            ConnectionSide::Acceptor => &*backward,
-        };
+        let pipe = &self.pipes[side.sends().index()];
         let arrives_at = pipe.back(items).map_or(Time::NEVER, |last| last.deliver_at);
         let Some(nagle) = &mut self.nagle else {
             return false;
@@ -165,20 +163,17 @@ impl Connection {
         if arrives_at == Time::NEVER {
             return false;
         }
-        match side {
-            ConnectionSide::Initiator => {
-                nagle.previous_arrives_at = nagle.arrives_at;
-                nagle.expect(arrives_at, timing, timers);
-                false
-            }
-            ConnectionSide::Acceptor => {
-                let at = if timers.proxied {
-                    arrives_at
-                } else {
-                    timing.first_at
-                };
-                nagle.answered(forward, items, at, arrives_at, timers)
-            }
+        if side == nagle.sender {
+            nagle.previous_arrives_at = nagle.arrives_at;
+            nagle.expect(arrives_at, timing, timers);
+            return false;
         }
+        let at = if timers.proxied {
+            arrives_at
+        } else {
+            timing.first_at
+        };
+        let delayed = &mut self.pipes[nagle.sender.sends().index()];
+        nagle.answered(delayed, items, at, arrives_at, timers)
     }
 }

@@ -48,6 +48,26 @@ fn the_second_of_two_messages_waits_for_a_delayed_acknowledgement() {
 }
 
 #[test]
+fn either_end_delays_its_writes_until_it_sets_nodelay() {
+    for side in [Initiator, Acceptor] {
+        let (mut bench, conn) = without_nodelay(Duration::ZERO, false);
+        let set_nodelay = |bench: &mut Bench, millis, nodelay| {
+            bench.run_to(millis);
+            let at = Time::ZERO + Duration::millis(millis);
+            (bench.wire.network).set_nodelay(&mut bench.sched, at, conn, side, nodelay);
+        };
+        set_nodelay(&mut bench, 100, false);
+        bench.send_at(100, conn, side, 1);
+        bench.send_at(101, conn, side, 2);
+        bench.send_at(111, conn, side, 3);
+        set_nodelay(&mut bench, 112, true);
+        bench.send_at(113, conn, side, 4);
+        bench.run_to(300);
+        assert_eq!(arrivals(&bench), [(105, 1), (115, 2), (117, 3), (118, 4)]);
+    }
+}
+
+#[test]
 fn an_answer_takes_the_acknowledgement_along() {
     let (mut bench, conn) = without_nodelay(TcpTimers::DELAYED_ACK, false);
     bench.send_at(100, conn, Initiator, 1);
