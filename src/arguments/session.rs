@@ -38,7 +38,8 @@ pub fn to_case(session: Session, file: &str) -> Option<(RunSpec, WireTrafficRepo
 pub fn read(path: &Path) -> Result<RunSpec, Failure> {
     let shown = path.display().to_string();
     let invalid = |why: &str| Failure::usage(format!("{shown}: {why}"));
-    let file: SessionFile = files::read_json(path, "a session")?;
+    // `serve` limits the steps by the scenario's own memory budget, which can be very large.
+    let file: SessionFile = files::read_json_log(path, "a session", "steps")?;
     let model = quoted(file.model());
     let is_current = file.model() == MODEL;
     let mut session = file.session(&shown).map_err(|why| invalid(&why))?;

@@ -9,8 +9,10 @@ use std::io::{self, Read};
 const MAX_BYTES: usize = 256 << 20;
 /// The limit on JSON values. A comparison's checkpoint of the greatest size has fewer.
 const MAX_VALUES: usize = 20_000_000;
-/// The limit on JSON objects. A session has three for each request.
+/// The limit on JSON objects.
 const MAX_OBJECTS: usize = 4_000_000;
+/// More than the length of any field name that is looked for.
+const MAX_FIELD_BYTES: usize = 64;
 
 /// A reader that fails as soon as its input exceeds a limit.
 #[derive(Debug)]
@@ -38,6 +40,19 @@ impl<R: Read> BoundedReader<R> {
             ..BoundedReader::text(inner)
         }
     }
+
+    /// Like [`json`](Self::json), but the limits apply to each element of the top-level array
+    /// `field` separately.
+    pub(super) fn json_log(inner: R, field: &'static str) -> BoundedReader<R> {
+        let counts = JsonCounts {
+            log_field: Some(field),
+            ..JsonCounts::default()
+        };
+        BoundedReader {
+            json: Some(counts),
+            ..BoundedReader::text(inner)
+        }
+    }
 }
 
 impl<R: Read> Read for BoundedReader<R> {
@@ -50,6 +65,9 @@ impl<R: Read> Read for BoundedReader<R> {
         }
         if let Some(counts) = &mut self.json {
             counts.add(&buffer[..length])?;
+            if std::mem::take(&mut counts.has_restarted) {
+                self.bytes = 0;
+            }
         }
         Ok(length)
     }
@@ -63,17 +81,45 @@ struct JsonCounts {
     objects: usize,
     in_string: bool,
     is_escaped: bool,
+    depth: usize,
+    /// The top-level field at each of whose elements the counts restart.
+    log_field: Option<&'static str>,
+    /// The start of the latest top-level string. Inside a field, that is the field's name.
+    field: Vec<u8>,
+    has_restarted: bool,
 }
 
 impl JsonCounts {
+    fn is_in_log(&self) -> bool {
+        self.log_field.map(str::as_bytes) == Some(&self.field)
+    }
+
     fn add(&mut self, bytes: &[u8]) -> io::Result<()> {
         for byte in bytes {
             match byte {
                 _ if self.is_escaped => self.is_escaped = false,
-                b'"' => self.in_string = !self.in_string,
-                _ if self.in_string => self.is_escaped = *byte == b'\\',
-                b',' | b'[' => self.values += 1,
-                b'{' => (self.values, self.objects) = (self.values + 1, self.objects + 1),
+                b'"' => {
+                    self.in_string = !self.in_string;
+                    if self.in_string && self.depth == 1 {
+                        self.field.clear();
+                    }
+                }
+                _ if self.in_string => {
+                    self.is_escaped = *byte == b'\\';
+                    if self.depth == 1 && self.field.len() < MAX_FIELD_BYTES {
+                        self.field.push(*byte);
+                    }
+                }
+                b',' if self.depth == 2 && self.is_in_log() => {
+                    (self.values, self.objects, self.has_restarted) = (0, 0, true);
+                }
+                b',' => self.values += 1,
+                b'[' | b'{' => {
+                    self.values += 1;
+                    self.objects += usize::from(*byte == b'{');
+                    self.depth += 1;
+                }
+                b']' | b'}' => self.depth = self.depth.saturating_sub(1),
                 _ => {}
             }
         }
@@ -101,6 +147,20 @@ mod tests {
             counts.add(byte).unwrap();
         }
         assert_eq!((counts.values, counts.objects), (5, 2));
+    }
+
+    #[test]
+    fn only_the_elements_of_the_log_are_limited_separately() {
+        let counts = |text: &str| {
+            let mut reader = BoundedReader::json_log(text.as_bytes(), "steps");
+            io::copy(&mut reader, &mut io::sink()).unwrap();
+            let counts = reader.json.unwrap();
+            (reader.bytes, counts.values, counts.objects)
+        };
+        assert_eq!(counts(r#"{"a": 1, "steps": [{}, {}, {}]}"#), (0, 1, 1));
+        assert_eq!(counts(r#"{"steps": [[0, 0, 0]]}"#), (22, 5, 1));
+        assert_eq!(counts(r#"{"steps": [], "a": [0, 0]}"#), (26, 5, 1));
+        assert_eq!(counts(r#"{"a": {"steps": [0, 0]}}"#), (24, 4, 2));
     }
 
     #[test]

@@ -245,8 +245,28 @@ pub fn read_text(path: &Path) -> Result<String, FileError> {
 /// # Errors
 /// If the file cannot be read, exceeds the limits of [`BoundedReader::json`], or is not `what`.
 pub fn read_json<T: DeserializeOwned>(path: &Path, what: &str) -> Result<T, FileError> {
-    let file = open_file(path)?;
-    serde_json::from_reader(BufReader::new(BoundedReader::json(file))).map_err(|error| {
+    parse_json(BoundedReader::json(open_file(path)?), path, what)
+}
+
+/// Like [`read_json`], but the top-level array `field` can have any length. `T` must store its
+/// elements compactly, because only each of them is limited.
+///
+/// # Errors
+/// As [`read_json`].
+pub fn read_json_log<T: DeserializeOwned>(
+    path: &Path,
+    what: &str,
+    field: &'static str,
+) -> Result<T, FileError> {
+    parse_json(BoundedReader::json_log(open_file(path)?, field), path, what)
+}
+
+fn parse_json<T: DeserializeOwned>(
+    reader: BoundedReader<File>,
+    path: &Path,
+    what: &str,
+) -> Result<T, FileError> {
+    serde_json::from_reader(BufReader::new(reader)).map_err(|error| {
         if error.is_io() {
             FileError::cannot_read(path, std::io::Error::from(error))
         } else {
