@@ -22,6 +22,7 @@ mod event_loop;
 mod hashed;
 pub mod memory;
 mod normal_quantiles;
+mod packed;
 mod positional;
 #[doc(hidden)]
 pub mod prefetch;
@@ -38,6 +39,7 @@ pub use compat::*;
 pub use distribution::{Distribution, QuantileTable};
 pub use event_loop::{Phase, RunLimits, Scheduler, StopReason, TieBreak, World};
 pub use hashed::{Bytes as HashedBytes, Draw as HashedDraw, Hashed, MAX_RECORD_BYTES};
+pub use packed::PackedRows;
 pub use positional::RandomStreamValues;
 pub use probability::Probability;
 pub use queue::EventQueue;

@@ -1,6 +1,6 @@
-//! Deterministic memory estimates.
+//! Deterministic memory estimates, and the release of oversized buffers.
 //!
-//! They are computed from lengths, not read from the allocator. Otherwise a memory budget could
+//! The estimates are computed from lengths, not read from the allocator. Otherwise a memory budget could
 //! give one seed different results on different machines.
 
 /// Returns the most bytes that a vector of `len` entries takes, assuming that it grows by doubling.
@@ -8,6 +8,16 @@ pub fn of_list<T>(len: usize) -> u64 {
     match len {
         0 => 0,
         len => (len.next_power_of_two() as u64).saturating_mul(size_of::<T>() as u64),
+    }
+}
+
+/// Frees the spare capacity of a reused buffer after a burst, such as a partial resync of millions
+/// of writes. Buffers of ordinary size keep theirs.
+#[inline]
+pub fn release_burst<T>(buffer: &mut Vec<T>) {
+    const KEPT_ENTRIES: usize = 1 << 17;
+    if buffer.capacity() > KEPT_ENTRIES {
+        buffer.shrink_to(KEPT_ENTRIES);
     }
 }
 

@@ -11,7 +11,7 @@ use super::write_provenance::WriteProvenance;
 use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange};
-use rebound_engine::{Time, memory};
+use rebound_engine::{PackedRows, Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, NodeId, StoredValue, WriteId};
 
@@ -24,9 +24,43 @@ struct AcknowledgedCommand {
     by: Addr,
 }
 
+impl AcknowledgedCommand {
+    fn to_row(self) -> [u64; 7] {
+        let (client, number, kind) = self.command;
+        [
+            self.at.nanos(),
+            client.0.into(),
+            number.into(),
+            kind as u64,
+            self.writes.first.0.into(),
+            self.writes.count.into(),
+            self.by.0.into(),
+        ]
+    }
+
+    fn from_row([at, client, number, kind, first, count, by]: [u64; 7]) -> AcknowledgedCommand {
+        let kind = CommandKind::ALL[kind as usize];
+        AcknowledgedCommand {
+            at: Time(at),
+            command: (ClientId(client as u32), number as u32, kind),
+            writes: WriteRange {
+                first: WriteId(first as u32),
+                count: count as u16,
+            },
+            by: Addr(by as u16),
+        }
+    }
+}
+
+/// The number of commands that are kept unpacked.
+const RECENT_COMMANDS: usize = 1 << 17;
+
 pub(super) struct LostWrite {
     plan: Arc<Plan>,
-    acknowledged: Vec<AcknowledgedCommand>,
+    /// The commands before `recent`, in about seven bytes each. None can be dropped, because a
+    /// restart can lose a write of any age.
+    older: PackedRows<7>,
+    recent: Vec<AcknowledgedCommand>,
 }
 
 impl Check for LostWrite {
@@ -35,16 +69,18 @@ impl Check for LostWrite {
     fn new(plan: &Arc<Plan>) -> LostWrite {
         LostWrite {
             plan: plan.clone(),
-            acknowledged: Vec::new(),
+            older: PackedRows::default(),
+            recent: Vec::new(),
         }
     }
 
     fn memory(&self) -> u64 {
-        memory::of_list::<AcknowledgedCommand>(self.acknowledged.len())
+        self.older.memory() + memory::of_list::<AcknowledgedCommand>(self.recent.len())
     }
 
     fn reset(&mut self, _plan: &Arc<Plan>) {
-        self.acknowledged.clear();
+        self.older = PackedRows::default();
+        self.recent.clear();
     }
 
     #[inline(always)]
@@ -68,7 +104,10 @@ impl Check for LostWrite {
             && (kind != CommandKind::Del || saw != ReadResult::Value(StoredValue::Number(0)))
         {
             let command = (client, command, kind);
-            self.acknowledged.push(AcknowledgedCommand {
+            if self.recent.len() == RECENT_COMMANDS {
+                self.pack();
+            }
+            self.recent.push(AcknowledgedCommand {
                 at: now,
                 command,
                 writes,
@@ -90,7 +129,8 @@ impl Check for LostWrite {
             })
             .map(|(_, node)| node)
             .collect();
-        for acknowledged in &self.acknowledged {
+        let older = self.older.iter_from(0).map(AcknowledgedCommand::from_row);
+        for acknowledged in older.chain(self.recent.iter().copied()) {
             let WriteRange { first, count } = acknowledged.writes;
             let is_lost = |write: &WriteId| !keepers.iter().any(|node| node.data.has(*write));
             let writes = (first.0..first.0 + u32::from(count)).map(WriteId);
@@ -111,13 +151,22 @@ impl Check for LostWrite {
                 };
                 let cause = provenance.cause();
                 findings.affected(cause, acknowledged.command.0);
-                findings.add(cause, || self.found(cause, acknowledged, lost, &provenance));
+                findings.add(cause, || {
+                    self.found(cause, &acknowledged, lost, &provenance)
+                });
             }
         }
     }
 }
 
 impl LostWrite {
+    #[cold]
+    fn pack(&mut self) {
+        for acknowledged in self.recent.drain(..) {
+            self.older.push(acknowledged.to_row());
+        }
+    }
+
     /// Builds the finding for a command of which `lost` writes are gone.
     fn found(
         &self,
@@ -145,5 +194,33 @@ impl LostWrite {
         RawFinding::of_command(cause, at, command, why)
             .about(provenance.by)
             .during(since, until)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::testing::{findings_at, plan, write};
+    use crate::check::{CheckId, Checks};
+
+    /// The first findings for `count` acknowledged writes, which no node has at the end.
+    fn lost(count: usize) -> (u64, Vec<String>) {
+        let mut checks = Checks::new(&plan("{}"), |check| check == CheckId::LostWrite);
+        for number in 0..count as u32 {
+            let at = Time(u64::from(number) * 1_000);
+            for (at, event) in write(CommandKind::Incr, number, 7, at, Some(Time(at.0 + 90))) {
+                checks.observe(at, &event);
+            }
+        }
+        (checks.memory(), findings_at(checks, Time(1 << 40)))
+    }
+
+    #[test]
+    fn packed_writes_are_judged_like_recent_ones() {
+        let (_, recent) = lost(100);
+        let (memory, packed) = lost(RECENT_COMMANDS + 1);
+        assert!(!recent.is_empty());
+        assert_eq!(packed, recent);
+        assert!(memory < 8 * RECENT_COMMANDS as u64, "{memory}");
     }
 }

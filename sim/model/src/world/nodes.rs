@@ -382,6 +382,7 @@ impl ActiveRun<'_> {
             self.state.check_budgets_of_turn(before, sched);
         }
         self.apply_effects(id, before, end, sched);
+        rebound_engine::memory::release_burst(&mut self.state.node_effects);
         if interrupted {
             self.arm_at(id, end, sched);
         }

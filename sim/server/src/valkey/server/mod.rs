@@ -3,6 +3,7 @@
 //! A turn is the work of Valkey's main thread between two sleeps: readable connections, then due
 //! timers, then `beforeSleep`. The submodules follow Valkey's source files and functions.
 
+mod backlog;
 mod blocked;
 mod boot;
 mod client;
@@ -48,6 +49,7 @@ pub use self::module::{Module, ModuleCallOutcome, ModuleContext};
 pub use self::payloads::MessagePayloads;
 pub use self::snapshots::Snapshots;
 
+use self::backlog::Backlog;
 use self::boot::PersistedNodeState;
 use self::client::{BlockingOperation, ServerClient};
 use self::cluster::Cluster;
@@ -55,7 +57,7 @@ use self::info::RunId;
 use self::loading::DatasetLoad;
 use self::persistence::SaveSchedule;
 use self::primary_link::PrimaryLink;
-use self::replicas::{Backlog, Replica};
+use self::replicas::Replica;
 use self::shutdown::PendingShutdown;
 use self::target_holds::RedirectHold;
 use self::wait_queue::{BlockedQueue, WaitQueue};
@@ -263,23 +265,22 @@ impl Server {
         !self.inbox.is_empty()
     }
 
-    /// Returns the number of queued inputs, postponed commands and backlog entries, for memory
-    /// budgets.
+    /// Returns the number of queued inputs and postponed commands, for budgets.
     pub fn waiting(&self) -> usize {
-        self.inbox.len() + self.postponed.len() + self.backlog.len()
+        self.inbox.len() + self.postponed.len()
     }
 
     /// Returns the memory in use, in bytes: the data in memory and on disk, the stream and the
     /// queues.
     pub fn memory(&self) -> u64 {
         let waiting = self.postponed.len() + self.unblocked.len() + self.blocked.len();
-        let stream = self.backlog.len() + self.held_stream.len();
         self.data.memory()
             + self.disk.rdb.data.memory()
             + self.disk.aof.written.memory()
             + self.disk.aof.synced.memory()
             + DroppedWrites::memory(&self.dropped)
-            + memory::of_list::<StreamEntry>(stream)
+            + self.backlog.memory()
+            + memory::of_list::<StreamEntry>(self.held_stream.len())
             + memory::of_list::<Input>(self.inbox.len())
             + memory::of_list::<ServerClient>(self.clients.len())
             + memory::of_list::<ConnSlot>(waiting + self.subscribers.len() + self.watched.len())
@@ -331,6 +332,7 @@ impl Server {
             }
         }
         self.inbox.clear();
+        memory::release_burst(&mut self.inbox);
         self.finish_turn(before, turn)
     }
 

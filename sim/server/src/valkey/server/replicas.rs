@@ -1,12 +1,10 @@
-//! The primary's side of replication: the backlog, the replicas and their offsets.
-
-use std::collections::VecDeque;
+//! The primary's side of replication: the replicas and their offsets.
 
 use super::output_buffers::OutputBuffer;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
     Addr, Demotion, EmptyReplStreamRule, FailoverState, Message, ReplOp, Reply, RequestTag,
-    SnapshotId, StreamEntry,
+    SnapshotId,
 };
 use rebound_engine::{Duration, Time};
 
@@ -83,87 +81,6 @@ impl Replica {
                 Time::NEVER
             }
         }
-    }
-}
-
-/// `repl_backlog`: the latest part of the stream.
-#[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Backlog {
-    entries: VecDeque<StreamEntry>,
-    /// The offset before the first entry.
-    start: u64,
-    /// The offset after the last one.
-    end: u64,
-    /// `repl_backlog == NULL`, so no partial resync is possible. A restarted replica has no backlog
-    /// until it connects.
-    is_missing: bool,
-    /// The offset at which the replicas' output buffers were last checked.
-    checked: u64,
-}
-
-impl Backlog {
-    /// Creates an empty backlog at `offset`.
-    pub(super) fn start_at(&mut self, offset: u64) {
-        self.entries.clear();
-        self.start = offset;
-        self.end = offset;
-        self.is_missing = false;
-        self.checked = offset;
-    }
-
-    pub(super) fn starts_at(&self, offset: u64) -> bool {
-        self.start == offset
-    }
-
-    /// Frees the backlog. It is missing until the next `start_at`.
-    pub(super) fn forget(&mut self) {
-        self.entries.clear();
-        self.end = self.start;
-        self.is_missing = true;
-    }
-
-    pub(super) fn is_missing(&self) -> bool {
-        self.is_missing
-    }
-
-    #[inline]
-    pub(super) fn push(&mut self, end: u64, op: ReplOp) {
-        self.end = end;
-        self.entries.push_back(StreamEntry {
-            end: end.into(),
-            op,
-        });
-    }
-
-    pub(super) fn len(&self) -> usize {
-        self.entries.len()
-    }
-
-    /// Drops the oldest entries beyond `size` bytes, but none after the offset `sent`.
-    #[inline]
-    fn trim(&mut self, size: u64, sent: u64) {
-        while self.end - self.start > size
-            && let Some(first) = self.entries.front()
-            && first.end.bytes() <= sent
-        {
-            self.start = first.end.bytes();
-            self.entries.pop_front();
-        }
-    }
-
-    /// Returns whether a partial resync can start at the byte after `offset`.
-    pub(super) fn covers(&self, offset: u64) -> bool {
-        !self.is_missing && offset >= self.start && offset <= self.end
-    }
-
-    /// Returns the entries after `offset`. It searches from the end, which is usually near.
-    #[inline]
-    fn after(&self, offset: u64) -> impl Iterator<Item = &StreamEntry> {
-        let mut first = self.entries.len();
-        while first > 0 && self.entries[first - 1].end.bytes() > offset {
-            first -= 1;
-        }
-        (first..self.entries.len()).map(|index| &self.entries[index])
     }
 }
 
@@ -265,10 +182,10 @@ impl Server {
         let mut least = u64::MAX;
         for replica in &mut self.replicas {
             if replica.state == ReplicaState::Online && replica.sent < self.offset {
-                for entry in self.backlog.after(replica.sent) {
+                self.backlog.for_each_after(replica.sent, |entry| {
                     turn.effects
-                        .push(Effect::Send(replica.slot, Message::Stream(*entry)));
-                }
+                        .push(Effect::Send(replica.slot, Message::Stream(entry)));
+                });
                 replica.sent = self.offset;
             }
             least = least.min(replica.sent);
@@ -338,30 +255,5 @@ impl Server {
             self.close_asap(slot);
         }
         self.start_pending_snapshot(turn);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::valkey::server::execute::stream_bytes;
-
-    /// Bytes that a PING adds to the stream, as recorded.
-    const PING_BYTES: u64 = 14;
-
-    #[test]
-    fn the_backlog_covers_what_it_holds() {
-        let mut backlog = Backlog::default();
-        backlog.start_at(100);
-        for n in 1..=10 {
-            backlog.push(100 + n * PING_BYTES, ReplOp::Ping);
-        }
-        assert_eq!(stream_bytes(ReplOp::Ping), PING_BYTES);
-        assert!(backlog.covers(100) && backlog.covers(240) && !backlog.covers(99));
-        assert!(!backlog.covers(241));
-        assert_eq!(backlog.after(212).count(), 2);
-        backlog.trim(50, u64::MAX);
-        assert!(!backlog.covers(100) && backlog.covers(240));
-        assert!(backlog.len() <= 4);
     }
 }
