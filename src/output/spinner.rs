@@ -1,42 +1,81 @@
-//! A spinner for work that has no steps to count, such as a single run.
+//! A spinner for work that has no steps to count. It turns into a bar during a long run.
 
 use std::convert::Infallible;
 use std::io::IsTerminal;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 use std::time::Duration;
 
-use indicatif::ProgressBar;
+use indicatif::{ProgressBar, ProgressStyle};
+use rebound_batch::verify::with_run_progress;
+use rebound_sim::world::RunProgress;
 
 use super::{Output, sanitize};
 
-/// Work that finishes sooner than this shows no spinner.
-const DELAY: Duration = Duration::from_millis(500);
 const TICK: Duration = Duration::from_millis(100);
+/// Work shows a spinner, and a run shows a bar, once it has taken this many ticks.
+const DELAY_TICKS: u32 = 5;
+const BAR_TEMPLATE: &str = "{bar:24} {prefix}  ETA {eta}  {wide_msg}";
 
 impl Output {
-    /// Calls `work`, and shows a spinner with `label` on a terminal if it takes a while.
+    /// Calls `work`, and shows its progress with `label` on a terminal if it takes a while.
     pub fn with_spinner<T>(&self, label: &str, work: impl FnOnce() -> T) -> T {
         if self.quiet() || !std::io::stderr().is_terminal() {
             return work();
         }
+        let progress = &Arc::new(RunProgress::default());
         thread::scope(|scope| {
             // Nothing is sent: dropping the sender signals the end, even if `work` panics.
             let (_running, finished) = channel();
-            scope.spawn(move || spin(label, &finished));
-            work()
+            scope.spawn(move || show(&sanitize::message(label), progress, &finished));
+            with_run_progress(progress, work)
         })
     }
 }
 
-fn spin(label: &str, finished: &Receiver<Infallible>) {
-    let is_running_after = |wait| finished.recv_timeout(wait) == Err(RecvTimeoutError::Timeout);
-    if is_running_after(DELAY) {
-        let spinner = ProgressBar::new_spinner();
-        spinner.set_message(sanitize::message(label));
-        while is_running_after(TICK) {
-            spinner.tick();
+fn show(label: &str, progress: &RunProgress, finished: &Receiver<Infallible>) {
+    let mut shown: Option<ProgressBar> = None;
+    let (mut ticks, mut run, mut run_ticks) = (0, 0, 0);
+    while finished.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+        ticks += 1;
+        if run != progress.runs_started() {
+            (run, run_ticks) = (progress.runs_started(), 0);
         }
-        spinner.finish_and_clear();
+        run_ticks += 1;
+        if ticks < DELAY_TICKS {
+            continue;
+        }
+        let bar = shown.get_or_insert_with(ProgressBar::new_spinner);
+        if run > 0 && run_ticks >= DELAY_TICKS {
+            show_run(bar, label, progress);
+        } else {
+            bar.set_style(ProgressStyle::default_spinner());
+            bar.set_position(0);
+            bar.reset_eta();
+            bar.set_message(label.to_owned());
+        }
+        bar.tick();
     }
+    if let Some(bar) = shown {
+        bar.finish_and_clear();
+    }
+}
+
+/// Shows the virtual time of the current run.
+fn show_run(bar: &ProgressBar, label: &str, progress: &RunProgress) {
+    let planned = progress.planned().nanos();
+    let now = progress.now().nanos().min(planned);
+    if let Ok(style) = ProgressStyle::with_template(BAR_TEMPLATE) {
+        bar.set_style(style);
+    }
+    let [now_s, planned_s] = [now, planned].map(|nanos| nanos as f64 / 1e9);
+    bar.set_prefix(format!("{now_s:.1}s of {planned_s:.1}s"));
+    bar.set_length(planned);
+    bar.set_position(now);
+    // A flagged run is repeated to verify it, and pages take several passes.
+    bar.set_message(match progress.runs_started() {
+        1 => label.to_owned(),
+        pass => format!("{label}, pass {pass}"),
+    });
 }

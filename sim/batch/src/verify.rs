@@ -1,5 +1,6 @@
 //! A single repeatable run, and the check that it is deterministic.
 
+use std::cell::RefCell;
 use std::sync::Arc;
 use std::thread;
 
@@ -8,7 +9,7 @@ use rebound_sim::results::{CheckId, RecordedChoices, RunReport};
 use rebound_sim::scenario::{DisplayNames, Plan, replay_command};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
-use rebound_sim::world::ScenarioRunner;
+use rebound_sim::world::{RunProgress, ScenarioRunner};
 use rebound_view::{RunState, Story, StoryFilter};
 
 use crate::error::Error;
@@ -20,6 +21,19 @@ pub use crate::compat::verify::*;
 /// The memory limit, in bytes, for a repetition that runs concurrently. It keeps both runs together
 /// below a gigabyte.
 const MEMORY_AHEAD: u64 = 50_000_000;
+
+thread_local! {
+    /// The destination of this thread's progress, during [`with_run_progress`].
+    static PROGRESS: RefCell<Option<Arc<RunProgress>>> = const { RefCell::new(None) };
+}
+
+/// Calls `work`. Every [`RunSpec`] that it executes on this thread updates `progress`.
+pub fn with_run_progress<T>(progress: &Arc<RunProgress>, work: impl FnOnce() -> T) -> T {
+    let outer = PROGRESS.replace(Some(Arc::clone(progress)));
+    let result = work();
+    PROGRESS.set(outer);
+    result
+}
 
 /// Everything that determines one run.
 #[derive(Clone)]
@@ -45,13 +59,21 @@ impl RunSpec {
         }
     }
 
+    fn runner(&self) -> ScenarioRunner {
+        let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
+        if let Some(progress) = PROGRESS.with_borrow(Clone::clone) {
+            runner.report_progress_to(progress);
+        }
+        runner
+    }
+
     /// Executes the run in a fresh world.
     ///
     /// # Errors
     /// If the model panics, or no choice of the schedule applies to the run.
     pub fn run(&self, sink: &mut dyn Sink) -> Result<RunReport, Error> {
         let report = catch_run_panic(&self.plan, self.behaviour, self.seed, || {
-            let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
+            let mut runner = self.runner();
             match &self.schedule {
                 Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
                 None => runner.run(self.seed, sink),
@@ -100,8 +122,7 @@ impl RunSpec {
         sink: &mut dyn Sink,
     ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
         catch_run_panic(&self.plan, self.behaviour, self.seed, || {
-            let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
-            runner.record(self.seed, sink)
+            self.runner().record(self.seed, sink)
         })
     }
 

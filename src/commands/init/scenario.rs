@@ -3,7 +3,6 @@
 //! The servers and clients are loaded as a scenario of their own first. The drill and the phases
 //! then follow from that plan, with all defaults and overrides applied.
 
-use rebound_sim::client::WorkloadPace;
 use rebound_sim::scenario::{Plan, escape, parse, truncate};
 use rebound_sim::valkey::{behaviour_named, canonical_version};
 use serde_json::{Map, Value, json};
@@ -22,8 +21,6 @@ const DISK_RATE: u64 = 100_000;
 const POD_START: &str = "10s";
 /// The longest run that a scenario allows, in seconds.
 const LONGEST_RUN: u64 = 3_600;
-/// The events that the budget allows for each command, which leaves room for retries.
-const EVENTS_PER_COMMAND: u64 = 20;
 
 /// Returns a valid scenario in canonical form.
 pub fn build(
@@ -282,7 +279,7 @@ fn add_machine(
     }
 }
 
-/// Adds the steps, and the phases, pace and budget that fit them.
+/// Adds the steps, and the phases and pace that fit them.
 fn add_drill(
     document: &mut Value,
     plan: &Plan,
@@ -319,16 +316,5 @@ fn add_drill(
         ));
         let pace = json!({"closed": {"workers": 1, "think": think}});
         document["clients"][0]["workload"]["pace"] = pace;
-        return;
-    }
-    let (workers, interval) = match group.workload.pace {
-        WorkloadPace::Closed { workers, think } => (workers.into(), think),
-        WorkloadPace::Open { every, .. } => (1, every),
-    };
-    // No command is faster than a round trip.
-    let per_worker = load_until * 1_000_000_000 / interval.as_nanos().max(200_000);
-    let events = (per_worker * EVENTS_PER_COMMAND).saturating_mul(clients * workers);
-    if events > plan.limits.max_events {
-        document["budget"] = json!({"max_events": events.min(4_000_000_000)});
     }
 }

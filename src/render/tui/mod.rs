@@ -40,7 +40,8 @@ pub fn open(
     marks: Vec<StoryLine>,
     out: &Output,
 ) -> Result<Exit, Failure> {
-    let recording = Recording::new(case, window)?.with_marks(marks);
+    let recording = out.with_spinner(&case.title(), || Recording::new(case, window))?;
+    let recording = recording.with_marks(marks);
     if recording.records().is_empty() {
         return Err(Failure::usage(format!(
             "nothing happens from {} until {}",

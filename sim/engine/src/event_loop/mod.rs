@@ -45,6 +45,16 @@ pub trait World {
         0
     }
 
+    /// Returns how many times the periodic budget checks are thinned out, for a world in which they
+    /// are expensive. It must not change during a run.
+    fn budget_check_stride(&self) -> u64 {
+        1
+    }
+
+    /// Runs every few hundred events. It may [`stop`](Scheduler::stop) the run, but must not
+    /// otherwise change it.
+    fn on_interval(&mut self, _scheduler: &mut Scheduler<Self::Event>) {}
+
     /// Returns whether the world exceeds the CPU cache, so that prefetching pays.
     #[doc(hidden)]
     fn is_large(&self) -> bool {
@@ -287,6 +297,9 @@ impl<E: Copy> Scheduler<E> {
                 prefetcher.prefetch(world, &mut self.queue, &self.chooser);
             }
             if self.events >= self.next_check || world.work() > limits.max_events {
+                if self.events.is_multiple_of(BUDGET_CHECK_INTERVAL) {
+                    world.on_interval(self);
+                }
                 if let Some(stop) = self.reason_to_stop(world, limits, draining) {
                     return Some(stop);
                 }
@@ -319,7 +332,7 @@ impl<E: Copy> Scheduler<E> {
         if world.work() > limits.max_events {
             return Some(StopReason::WorkBudget);
         }
-        if !self.events.is_multiple_of(BUDGET_CHECK_INTERVAL) {
+        if !(self.events).is_multiple_of(BUDGET_CHECK_INTERVAL * world.budget_check_stride()) {
             return None;
         }
         let pending = self.queue.len();

@@ -136,9 +136,10 @@ impl ActiveRun<'_> {
         kind: FaultKind,
         of: FaultKind,
         paths: &[(HostId, HostId)],
-        sched: &Scheduler,
+        sched: &mut Scheduler,
     ) {
         self.state.paths_changed += paths.len() as u64;
+        self.check_load_budget(sched);
         for &(from, to) in paths {
             self.emit(sched.now(), &TraceEvent::Fault { kind, of, from, to });
         }

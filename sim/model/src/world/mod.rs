@@ -4,6 +4,7 @@
 //! module hands them their inputs and carries out their effects.
 
 mod blocking_pops;
+mod budget;
 mod bus;
 mod client_metrics;
 mod clients;
@@ -19,6 +20,7 @@ mod names;
 mod nodes;
 mod outages;
 mod prefetch;
+mod progress;
 mod real;
 mod recorder;
 mod runner;
@@ -32,11 +34,13 @@ mod warm_up;
 #[doc(hidden)]
 pub use crate::compat::world::*;
 pub use faults::{RandomFault, random_faults};
+pub use progress::RunProgress;
 pub use runner::ScenarioRunner;
 pub use setup::client_specs;
 
 use std::sync::Arc;
 
+use self::budget::LoadBudget;
 use self::clients::SimulatedClient;
 use self::event::{PackedEvent, ScheduledEvent};
 use self::external_clients::ExternalClientConnections;
@@ -89,6 +93,8 @@ pub(crate) struct WorldState {
     active: Vec<ActivePathFault>,
     /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
+    /// `None` if the plan has a fixed event budget.
+    load_budget: Option<LoadBudget>,
     /// This seed's draws for each of the plan's random faults.
     drawn: Vec<RandomFault>,
     fault_streams: Vec<StreamId>,
@@ -108,6 +114,7 @@ pub(crate) struct ActiveRun<'a> {
     state: &'a mut WorldState,
     sink: ActiveSink<'a>,
     external: Option<ExternalClientConnections<'a>>,
+    progress: Option<&'a RunProgress>,
 }
 
 /// [`ActiveRun::transmit`] with split borrows, for a message that is stored in the world's state.
@@ -171,6 +178,12 @@ impl ActiveRun<'_> {
 }
 
 impl WorldState {
+    /// Returns the commands and path changes so far. One event can cause any number of them.
+    #[inline]
+    fn work(&self) -> u64 {
+        self.recorder.counters.commands.issued + self.paths_changed
+    }
+
     /// Maps a host to its owner. Hosts are numbered as nodes, bus ports, Sentinels, then clients.
     #[inline]
     fn owner_of(&self, host: HostId) -> HostProcess {
@@ -285,7 +298,20 @@ impl rebound_engine::World for ActiveRun<'_> {
     }
 
     fn work(&self) -> u64 {
-        self.state.recorder.counters.commands.issued + self.state.paths_changed
+        self.state.work()
+    }
+
+    fn budget_check_stride(&self) -> u64 {
+        // `backlog` and `memory` visit every node.
+        (self.state.nodes.len() as u64 / 16).max(1)
+    }
+
+    #[inline(never)]
+    fn on_interval(&mut self, sched: &mut Scheduler) {
+        self.check_load_budget(sched);
+        if let Some(progress) = self.progress {
+            progress.advance(sched.now());
+        }
     }
 
     fn memory(&self) -> u64 {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::external_clients::ExternalClientConnections;
-use super::{ActiveRun, Scheduler, WorldState};
+use super::{ActiveRun, RunProgress, Scheduler, WorldState};
 use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
 use crate::real::RealServersReport;
 use crate::trace::{ActiveSink, Sink};
@@ -26,6 +26,7 @@ pub struct ScenarioRunner {
     plan: Arc<Plan>,
     sched: Scheduler,
     state: WorldState,
+    progress: Option<Arc<RunProgress>>,
 }
 
 impl ScenarioRunner {
@@ -37,7 +38,17 @@ impl ScenarioRunner {
     pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour) -> ScenarioRunner {
         let mut sched = Scheduler::new(plan.tie_break);
         let state = WorldState::new(plan.clone(), behaviour, &mut sched.chooser);
-        ScenarioRunner { plan, sched, state }
+        ScenarioRunner {
+            plan,
+            sched,
+            state,
+            progress: None,
+        }
+    }
+
+    /// Makes all later runs update `progress`.
+    pub fn report_progress_to(&mut self, progress: Arc<RunProgress>) {
+        self.progress = Some(progress);
     }
 
     /// Runs `seed` and passes the trace to `sink`.
@@ -169,7 +180,11 @@ impl ScenarioRunner {
             state: &mut self.state,
             sink: ActiveSink::new(sink),
             external,
+            progress: self.progress.as_deref(),
         };
+        if let Some(progress) = run.progress {
+            progress.start(limits.load_until);
+        }
         if run.is_real() {
             run.begin_real(seed, &mut self.sched);
         }
@@ -267,9 +282,10 @@ impl ScenarioRunner {
             StopReason::Settled | StopReason::Deadline => {
                 visit.and_then(|visit| visit.cut_short().map(str::to_owned))
             }
-            StopReason::EventBudget => {
-                Some(format!("more than {} events", self.plan.limits.max_events))
-            }
+            StopReason::EventBudget => Some(match state.exceeded_load() {
+                Some((reserve, _)) => format!("{reserve} events more than its load explains"),
+                None => format!("more than {} events", self.plan.limits.max_events),
+            }),
             StopReason::WorkBudget => Some(format!(
                 "more than {} commands and fault-induced path changes",
                 self.plan.limits.max_events
@@ -341,12 +357,13 @@ impl ScenarioRunner {
             StopReason::BacklogBudget => ("budget.max_backlog", limits.max_backlog),
             StopReason::MemoryBudget => ("budget.max_memory", limits.max_memory),
         };
-        Some(BudgetStop::new(
-            self.sched.now(),
-            limits.load_until,
-            setting,
-            limit,
-        ))
+        let mut stopped = BudgetStop::new(self.sched.now(), limits.load_until, setting, limit);
+        if stop == StopReason::EventBudget
+            && let Some((reserve, spent)) = self.state.exceeded_load()
+        {
+            (stopped.unexplained_events, stopped.limit) = (Some(reserve), spent);
+        }
+        Some(stopped)
     }
 
     fn report(&mut self, seed: u64, stop: StopReason) -> RunReport {

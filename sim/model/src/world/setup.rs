@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::budget::LoadBudget;
 use super::bus::BusLinks;
 use super::clients::SimulatedClient;
 use super::faults::fault_streams;
@@ -236,6 +237,7 @@ impl WorldState {
             waiting: Vec::new(),
             active: Vec::new(),
             paths_changed: 0,
+            load_budget: plan.event_allowance().map(LoadBudget::new),
             drawn: Vec::new(),
             fault_streams,
             healed: false,
@@ -275,6 +277,7 @@ impl WorldState {
             waiting,
             active,
             paths_changed,
+            load_budget,
             drawn,
             fault_streams: _,
             healed,
@@ -309,6 +312,7 @@ impl WorldState {
         waiting.clear();
         active.clear();
         *paths_changed = 0;
+        load_budget.iter_mut().for_each(LoadBudget::reset);
         drawn.clear();
         *healed = false;
         recorder.reset(plan);

@@ -156,8 +156,11 @@ pub struct BudgetStop {
     pub planned_ns: u64,
     /// The setting that was exceeded, such as `budget.max_events`.
     pub setting: String,
-    /// The value of that setting.
+    /// The value of that setting. If it is unset, the events that the run had taken.
     pub limit: u64,
+    /// The events by which the run exceeded what its load explains. Missing unless that stopped it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unexplained_events: Option<u64>,
 }
 
 impl BudgetStop {
@@ -168,6 +171,7 @@ impl BudgetStop {
             planned_ns: planned.nanos(),
             setting: setting.to_owned(),
             limit,
+            unexplained_events: None,
         }
     }
 }

@@ -7,6 +7,7 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use super::budget::EXTERNAL_CLIENT_EVENTS;
 use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommand, Policy, Workload};
 use rebound_engine::{Duration, Time};
@@ -126,9 +127,6 @@ pub struct ClientExit {
     pub unfinished: Vec<PendingCommand>,
 }
 
-/// The additional event budget of a run with external clients. Memory bounds their requests.
-const EXTRA_EVENTS: u64 = 10_000_000;
-
 impl Plan {
     /// Returns this plan with external clients in place of its own. They inherit the paths and
     /// faults of the client group at index `group`, and connect to `start` first.
@@ -169,7 +167,9 @@ impl Plan {
                 paths.ends.retain_mut(|(from, to)| stays(from) && stays(to));
             }
         }
-        plan.limits.max_events += EXTRA_EVENTS;
+        if plan.limits.max_events != Plan::DEFAULT_MAX_EVENTS {
+            plan.limits.max_events += EXTERNAL_CLIENT_EVENTS;
+        }
         // The end of a run must not depend on how connections are assigned to clients.
         plan.limits.max_memory = u64::MAX;
         plan

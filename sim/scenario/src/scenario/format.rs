@@ -659,11 +659,12 @@ pub struct RunPhasesSection {
 )]
 #[serde(rename = "Budget")]
 pub struct RunBudgetSection {
-    /// Events. Default 50,000,000.
+    /// Events. By default a run may take 50,000,000 more than its load explains.
     pub max_events: Option<u64>,
-    /// Pending events, messages in flight and open connections at one time. Default 2,000,000.
+    /// Pending events, messages in flight and open connections at one time. Default 2,000,000, and
+    /// more for a large load.
     pub max_backlog: Option<u64>,
-    /// Bytes of memory, as Rebound counts them. Default 900,000,000.
+    /// Bytes of memory, as Rebound counts them. Default 900,000,000, and more for a large cluster.
     pub max_memory: Option<u64>,
 }
 

@@ -4,6 +4,7 @@
 //! fields in `format`. `resolve` then looks up every name and checks every number, and returns a
 //! [`Plan`].
 
+mod budget;
 pub(crate) mod check_config;
 pub(crate) mod check_id;
 mod error;
@@ -33,6 +34,7 @@ mod zones;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
+pub use budget::EventAllowance;
 pub use error::{ScenarioError, reword_serde_error};
 pub use fault_names::fault_names;
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddress};

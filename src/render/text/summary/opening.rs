@@ -122,11 +122,16 @@ fn describe_stop(stop: &BudgetStop) -> String {
     } else {
         format!("stopped at {at}, with commands still open")
     };
-    format!(
-        "{progress}. Raise {} (now {}) or reduce the load. The figures cover only the part that ran.",
-        stop.setting,
-        grouped(stop.limit)
-    )
+    let (setting, limit) = (&stop.setting, grouped(stop.limit));
+    let advice = match stop.unexplained_events {
+        None => format!("Raise {setting} (now {limit}) or reduce the load."),
+        Some(events) => format!(
+            "It took {} events more than its load explains, so clients probably loop without a \
+             delay. Give them a backoff or a limit, or set {setting} well above {limit}.",
+            grouped(events)
+        ),
+    };
+    format!("{progress}. {advice} The figures cover only the part that ran.")
 }
 
 fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {

@@ -50,10 +50,6 @@ const MAX_BACKLOG: u64 = 100_000_000;
 
 /// The limit of `budget.max_memory`, in bytes.
 const MAX_MEMORY: u64 = 1 << 40;
-/// About a minute of work. Lowering it would turn stored scenarios inconclusive.
-const DEFAULT_EVENTS: u64 = 50_000_000;
-/// In bytes.
-const DEFAULT_MEMORY: u64 = 900_000_000;
 
 type Result<T> = std::result::Result<T, FieldError>;
 
@@ -62,7 +58,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     check::scenario_name(&scenario.name)?;
     let default = BehaviourName("8.0.0-rc1".into());
     let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
-    let limits = limits(&lifecycle::phases(scenario), &scenario.budget)?;
+    let limits = limits(&lifecycle::phases(scenario))?;
     let names = NameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
@@ -105,7 +101,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         scenario.checks.thundering_herd.within,
     )?;
     let expect = expect::expectations(&scenario.expect, behaviour, &scenario.checks)?;
-    let plan = Plan {
+    let mut plan = Plan {
         name: scenario.name.clone(),
         path: path.to_owned(),
         overrides: Vec::new(),
@@ -137,6 +133,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         zones: names.zones,
     };
     zones::check_action_count(plan.actions())?;
+    apply_budget(&mut plan, &scenario.budget)?;
     check_memory(&plan)?;
     if plan.live
         && let Some(step) = live_obstacles(&plan).into_iter().next()
@@ -148,6 +145,27 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         return Err(FieldError::new(step.place, message));
     }
     Ok(plan)
+}
+
+/// Sets each budget to the scenario's value, or else to the default for the plan's load.
+fn apply_budget(plan: &mut Plan, budget: &RunBudgetSection) -> Result<()> {
+    for (path, value, most) in [
+        ("budget.max_events", budget.max_events, MAX_EVENTS),
+        ("budget.max_backlog", budget.max_backlog, MAX_BACKLOG),
+        ("budget.max_memory", budget.max_memory, MAX_MEMORY),
+    ] {
+        if let Some(value) = value {
+            check::between(path, value, 1, most)?;
+        }
+    }
+    let default_backlog = || plan.default_max_backlog().min(MAX_BACKLOG);
+    plan.limits = RunLimits {
+        max_events: budget.max_events.unwrap_or(Plan::DEFAULT_MAX_EVENTS),
+        max_backlog: budget.max_backlog.unwrap_or_else(default_backlog),
+        max_memory: (budget.max_memory).unwrap_or_else(|| plan.default_max_memory()),
+        ..plan.limits
+    };
+    Ok(())
 }
 
 /// Rejects a plan whose estimated memory exceeds its budget.
@@ -168,7 +186,8 @@ fn check_memory(plan: &Plan) -> Result<()> {
     ))
 }
 
-fn limits(phases: &RunPhasesSection, budget: &RunBudgetSection) -> Result<RunLimits> {
+/// Returns the phases, with budgets that [`apply_budget`] replaces.
+fn limits(phases: &RunPhasesSection) -> Result<RunLimits> {
     let faults_until = phases.faults_until.unwrap_or_else(|| {
         let default = Duration::secs(5);
         phases.load_until.map_or(default, |load| default.min(load))
@@ -192,18 +211,12 @@ fn limits(phases: &RunPhasesSection, budget: &RunBudgetSection) -> Result<RunLim
             "load_until and settle_within add up to {deadline}: expected an hour (60m) at most"
         );
     }
-    let max_events = budget.max_events.unwrap_or(DEFAULT_EVENTS);
-    let max_backlog = budget.max_backlog.unwrap_or(2_000_000);
-    check::between("budget.max_events", max_events, 1, MAX_EVENTS)?;
-    check::between("budget.max_backlog", max_backlog, 1, MAX_BACKLOG)?;
-    let max_memory = budget.max_memory.unwrap_or(DEFAULT_MEMORY);
-    check::between("budget.max_memory", max_memory, 1, MAX_MEMORY)?;
     Ok(RunLimits {
         heal_at: Time::ZERO + faults_until,
         load_until: Time::ZERO + load_until,
         deadline: Time::ZERO + deadline,
-        max_events,
-        max_backlog,
-        max_memory,
+        max_events: MAX_EVENTS,
+        max_backlog: MAX_BACKLOG,
+        max_memory: MAX_MEMORY,
     })
 }
