@@ -1,19 +1,17 @@
 //! Bisection of a finding over server versions, their rules and the remedies.
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_sim::results::{CheckId, FindingSignature, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, BehaviourRule, Remedy};
 use rebound_sim::world::ScenarioRunner;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::panics::catch_run_panic;
-use crate::pool::{JobResultCollector, Pool, ResultOrder};
+use crate::panics::try_run;
+use crate::pool::{Pool, ResultOrder, StopFlag};
 use crate::seeds::Seeds;
 use crate::shrink::select_finding;
 
@@ -128,25 +126,20 @@ impl BisectReport {
 /// If the model panics.
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let runner = || ScenarioRunner::new(Arc::clone(&options.plan), options.behaviour);
-    let own = |runner: &mut ScenarioRunner, seed| {
-        catch_run_panic(&options.plan, options.behaviour, seed, || {
-            runner.run(seed, &mut NoTrace)
-        })
+    let work = |runner: &mut ScenarioRunner, seed, _: &StopFlag| {
+        try_run(&options.plan, options.behaviour, runner, seed).into()
     };
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let mut first = FirstFindingCounter {
-        check: options.check,
-        same: None,
-        runs: BehaviourRuns::none(options.behaviour),
+    let (mut same, mut under) = (None, BehaviourRuns::none(options.behaviour));
+    // Runs arrive in seed order, so the first finding does not depend on the threads.
+    let mut count = |_: usize, report: RunReport| {
+        if same.is_none() {
+            let finding = select_finding(&report, options.check).ok();
+            same = finding.map(FindingSignature::of);
+        }
+        under.add(&report, same.as_ref());
     };
-    let seeds = options.seeds.0.clone();
-    pool.run(
-        seeds,
-        runner,
-        |runner, seed, _| own(runner, seed).into(),
-        &mut first,
-    )?;
-    let (same, under) = (first.same, first.runs);
+    pool.run(options.seeds.0.clone(), runner, work, &mut count)?;
     let bisection = Bisection {
         options,
         pool,
@@ -175,27 +168,6 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     })
 }
 
-/// Picks the finding to bisect from runs that arrive in seed order, and counts the runs that have it.
-struct FirstFindingCounter {
-    check: Option<CheckId>,
-    same: Option<FindingSignature>,
-    runs: BehaviourRuns,
-}
-
-impl JobResultCollector<RunReport> for FirstFindingCounter {
-    fn done(&mut self, _: usize, report: RunReport) {
-        if self.same.is_none() {
-            let finding = select_finding(&report, self.check).ok();
-            self.same = finding.map(FindingSignature::of);
-        }
-        self.runs.add(&report, self.same.as_ref());
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        ControlFlow::Continue(())
-    }
-}
-
 /// The context for counting one finding under several behaviours.
 struct Bisection<'a> {
     options: &'a BisectOptions,
@@ -206,17 +178,14 @@ struct Bisection<'a> {
 impl Bisection<'_> {
     fn try_all(&self, behaviours: &[&'static Behaviour]) -> Result<Vec<BehaviourRuns>, Error> {
         let plan = &self.options.plan;
-        let work = |(): &mut (), behaviour: &&'static Behaviour| {
+        self.pool.map(behaviours, |behaviour| {
             let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
             let mut runs = BehaviourRuns::none(behaviour);
             for seed in self.options.seeds.0.clone() {
-                let report =
-                    catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))?;
-                runs.add(&report, self.same);
+                runs.add(&try_run(plan, behaviour, &mut runner, seed)?, self.same);
             }
             Ok(runs)
-        };
-        self.pool.results(behaviours, || (), work)
+        })
     }
 
     /// Finds the adjacent versions of which only one has the finding, and swaps each rule in which

@@ -6,8 +6,11 @@ use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 
 use rebound_sim::real::ServerError;
+use rebound_sim::results::RunReport;
 use rebound_sim::scenario::Plan;
+use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
+use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
 pub use crate::error::Panic;
@@ -87,6 +90,19 @@ pub(crate) fn catch_run_panic<T>(
         };
         Error::Input(format!("{}, seed {seed}: {message}", plan.name))
     })
+}
+
+/// Runs `seed` without a trace. `runner` was built from `plan` and `behaviour`.
+///
+/// # Errors
+/// As [`catch_run_panic`].
+pub(crate) fn try_run(
+    plan: &Plan,
+    behaviour: &Behaviour,
+    runner: &mut ScenarioRunner,
+    seed: u64,
+) -> Result<RunReport, Error> {
+    catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))
 }
 
 /// Runs `work`. If it panics, `what` supplies the context for the message.

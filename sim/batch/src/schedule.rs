@@ -3,19 +3,16 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
 
 use rebound_engine::{RandomStreamValues, Schedule};
 use rebound_sim::results::{RecordedChoices, Regressions};
 use rebound_sim::scenario::quoted;
-use rebound_sim::world::ScenarioRunner;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::check::RegressionFile;
 use crate::error::Error;
 use crate::files;
-use crate::panics::catch_run_panic;
 use crate::verify::RunSpec;
 
 const EXPECTED: &str = "a schedule";
@@ -124,9 +121,7 @@ fn convert(
         let values = texts.iter().map(parse).collect::<Result<_, Error>>()?;
         streams.extend(interpret(name, values).map(|values| (name.clone(), values)));
     }
-    let (schedule, used) = catch_run_panic(&case.plan, case.behaviour, case.seed, || {
-        ScenarioRunner::new(Arc::clone(&case.plan), case.behaviour).import(case.seed, streams)
-    })?;
+    let (schedule, used) = case.with_runner(|runner| runner.import(case.seed, streams))?;
     let has_values = positional.streams.values().any(|texts| !texts.is_empty());
     if has_values && used.values().all(|used| *used == 0) {
         return Err(Error::Input(format!(

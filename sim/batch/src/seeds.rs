@@ -4,6 +4,7 @@ use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
 
+use rebound_sim::results::SeedSpan;
 use rebound_sim::scenario::quoted;
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +17,12 @@ impl Seeds {
     /// Returns the number of seeds.
     pub fn count(&self) -> u64 {
         self.0.end.saturating_sub(self.0.start)
+    }
+
+    /// Returns the range as reports store it, with `done` of its seeds finished.
+    pub(crate) fn span(&self, done: u64) -> SeedSpan {
+        let (from, to) = (self.0.start.to_string(), self.0.end.to_string());
+        SeedSpan { from, to, done }
     }
 }
 

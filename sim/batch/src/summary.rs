@@ -25,16 +25,10 @@ pub(crate) fn story(case: &RunSpec, finding: &Finding) -> Result<Vec<StoryLine>,
 pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
     const MOST: usize = 10;
     const LAST: usize = 4;
-    let described = |line: &StoryLine| match line.kind {
-        StoryKind::Node | StoryKind::Operator | StoryKind::Fault | StoryKind::Command => true,
-        StoryKind::Handshake
-        | StoryKind::Gate
-        | StoryKind::Connection
-        | StoryKind::Message
-        | StoryKind::Log
-        | StoryKind::Cause => false,
-    };
     let is_step = |line: &StoryLine| matches!(line.kind, StoryKind::Operator | StoryKind::Fault);
+    let described = |line: &StoryLine| {
+        is_step(line) || matches!(line.kind, StoryKind::Node | StoryKind::Command)
+    };
     let begins = story
         .iter()
         .find(|line| is_step(line))

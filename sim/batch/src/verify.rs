@@ -72,12 +72,9 @@ impl RunSpec {
     /// # Errors
     /// If the model panics, or no choice of the schedule applies to the run.
     pub fn run(&self, sink: &mut dyn Sink) -> Result<RunReport, Error> {
-        let report = catch_run_panic(&self.plan, self.behaviour, self.seed, || {
-            let mut runner = self.runner();
-            match &self.schedule {
-                Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
-                None => runner.run(self.seed, sink),
-            }
+        let report = self.with_runner(|runner| match &self.schedule {
+            Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
+            None => runner.run(self.seed, sink),
         })?;
         match &self.schedule {
             Some(schedule) if schedule.all_unused(&report) => Err(Error::Input(format!(
@@ -121,8 +118,16 @@ impl RunSpec {
         &self,
         sink: &mut dyn Sink,
     ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
+        self.with_runner(|runner| runner.record(self.seed, sink))
+    }
+
+    /// Calls `work` on a fresh world, and names this run in any error.
+    pub(crate) fn with_runner<T>(
+        &self,
+        work: impl FnOnce(&mut ScenarioRunner) -> T,
+    ) -> Result<T, Error> {
         catch_run_panic(&self.plan, self.behaviour, self.seed, || {
-            self.runner().record(self.seed, sink)
+            work(&mut self.runner())
         })
     }
 

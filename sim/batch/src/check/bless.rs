@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckItem, CheckOutcome, RunReport, Verdict};
@@ -13,7 +12,6 @@ use super::execute::CheckTaskResult;
 use super::file::{RegressionEntry, RegressionFile};
 use super::tasks::{CheckTask, CheckTaskSubject};
 use crate::error::Error;
-use crate::panics::catch_run_panic;
 use crate::pool::{Pool, ResultOrder};
 use crate::shrink::RandomChoiceSet;
 
@@ -35,12 +33,9 @@ pub(super) fn bless(
     threads: usize,
 ) -> Result<Vec<CheckItem>, Error> {
     let runs = judged.iter().filter_map(|judged| judged.run.as_ref());
-    let jobs: Vec<_> = old.iter().zip(items).zip(runs).collect();
-    let new = Pool::new(threads, ResultOrder::OfJobs).results(
-        jobs,
-        || (),
-        |(), ((entry, item), run)| bless_entry(entry, item, run),
-    )?;
+    let jobs = old.iter().zip(items).zip(runs);
+    let pool = Pool::new(threads, ResultOrder::OfJobs);
+    let new = pool.map(jobs, |((entry, item), run)| bless_entry(entry, item, run))?;
     if new == old {
         return Ok(Vec::new());
     }
@@ -69,21 +64,20 @@ fn bless_entry(
         return Ok(entry);
     };
     let expected = entry.regression();
-    entry.schedule = catch_run_panic(&item.plan, item.behaviour, seed, || {
-        let mut runner = ScenarioRunner::new(Arc::clone(&item.plan), item.behaviour);
+    entry.schedule = item.run_spec(seed).with_runner(|runner| {
         let reproduces = |runner: &mut ScenarioRunner, schedule: &Schedule| {
             expected.judge(&runner.follow(seed, schedule, &mut NoTrace)) != CheckOutcome::Failed
         };
         let mut candidates = stored.into_iter().chain([Schedule::default()]);
-        if let Some(schedule) = candidates.find(|schedule| reproduces(&mut runner, schedule)) {
+        if let Some(schedule) = candidates.find(|schedule| reproduces(runner, schedule)) {
             return Some(schedule);
         }
         let complete = match &item.plan.choices {
             Some(choices) => Schedule::clone(choices),
             None => runner.record(seed, &mut NoTrace).1.into_iter().collect(),
         };
-        reproduces(&mut runner, &complete)
-            .then(|| reduce(complete, |schedule| reproduces(&mut runner, schedule)))
+        reproduces(runner, &complete)
+            .then(|| reduce(complete, |schedule| reproduces(runner, schedule)))
     })?;
     Ok(entry)
 }

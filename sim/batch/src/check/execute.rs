@@ -15,8 +15,8 @@ use rebound_sim::world::ScenarioRunner;
 use super::file::RegressionEntry;
 use super::tasks::CheckTask;
 use crate::error::Error;
-use crate::panics::catch_run_panic;
-use crate::verify::mismatch;
+use crate::panics::try_run;
+use crate::verify::{RunSpec, mismatch};
 
 /// The result of a check task.
 #[derive(Clone, Debug)]
@@ -30,22 +30,17 @@ pub struct CheckTaskResult {
 }
 
 impl CheckTask {
-    fn runner(&self) -> ScenarioRunner {
-        ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour)
-    }
-
-    fn run(&self, runner: &mut ScenarioRunner, seed: u64) -> Result<RunReport, Error> {
-        catch_run_panic(&self.plan, self.behaviour, seed, || {
-            runner.run(seed, &mut NoTrace)
-        })
+    /// Returns the run of `seed`.
+    pub(super) fn run_spec(&self, seed: u64) -> RunSpec {
+        RunSpec::new(Arc::clone(&self.plan), self.behaviour, seed)
     }
 
     /// Runs `seed`, or `schedule` in its place, in two fresh worlds and compares the reports.
     fn run_twice(&self, seed: u64, schedule: Option<&Schedule>) -> Result<RunReport, Error> {
         let run = || {
-            catch_run_panic(&self.plan, self.behaviour, seed, || match schedule {
-                Some(schedule) => self.runner().follow(seed, schedule, &mut NoTrace),
-                None => self.runner().run(seed, &mut NoTrace),
+            self.run_spec(seed).with_runner(|runner| match schedule {
+                Some(schedule) => runner.follow(seed, schedule, &mut NoTrace),
+                None => runner.run(seed, &mut NoTrace),
             })
         };
         let (first, again) = (run()?, run()?);
@@ -120,9 +115,12 @@ impl CheckTask {
         seeds: u64,
     ) -> Result<CheckTaskResult, Error> {
         let mut tally = ExpectationTally::new(expectation);
-        let mut runner = self.runner();
+        let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
         for seed in 0..seeds {
-            tally.add(seed, &self.run(&mut runner, seed)?);
+            tally.add(
+                seed,
+                &try_run(&self.plan, self.behaviour, &mut runner, seed)?,
+            );
         }
         let outcome = tally.outcome();
         let culprit = tally.culprit().filter(|_| outcome == CheckOutcome::Failed);

@@ -60,24 +60,19 @@ impl<'a> ExpectationTally<'a> {
         self.runs += 1;
         self.first.get_or_insert(seed);
         self.max_chain = self.max_chain.max(run.hops.max_chain);
-        match run.verdict {
-            Verdict::Flagged => {
-                self.flagged += 1;
-                self.first_flagged.get_or_insert(seed);
-            }
-            Verdict::Inconclusive => {
-                self.inconclusive += 1;
-                self.first_inconclusive.get_or_insert(seed);
-                if self.failed_step.is_none()
-                    && let Some(step) = run.steps.iter().find(|step| step.failed())
-                {
-                    let (index, reason) = (step.index, step.reason.as_deref().unwrap_or_default());
-                    self.failed_step = Some(format!("seed {seed}, timeline[{index}]: {reason}"));
-                }
-                self.first_unflagged.get_or_insert(seed);
-            }
-            Verdict::Clean => {
-                self.first_unflagged.get_or_insert(seed);
+        if run.verdict == Verdict::Flagged {
+            self.flagged += 1;
+            self.first_flagged.get_or_insert(seed);
+        } else {
+            self.first_unflagged.get_or_insert(seed);
+        }
+        if run.verdict == Verdict::Inconclusive {
+            self.inconclusive += 1;
+            self.first_inconclusive.get_or_insert(seed);
+            if let Some(step) = run.steps.iter().find(|step| step.failed()) {
+                let (index, reason) = (step.index, step.reason.as_deref().unwrap_or_default());
+                let description = format!("seed {seed}, timeline[{index}]: {reason}");
+                self.failed_step.get_or_insert(description);
             }
         }
         let has = |check: CheckId| run.found().any(|name| name == check.name());
@@ -214,20 +209,20 @@ impl<'a> ExpectationTally<'a> {
         if self.passed() {
             return None;
         }
-        let by_verdict = match self.expectation.verdict {
-            ExpectedVerdict::Clean => self.first_flagged.or(self.first_inconclusive),
-            ExpectedVerdict::Flagged => self.first_unflagged,
-            ExpectedVerdict::Share { least, .. }
-                if self.flagged * 1_000 < u64::from(least) * self.runs =>
-            {
-                self.first_unflagged
+        let has_too_few_flagged = match self.expectation.verdict {
+            ExpectedVerdict::Clean => false,
+            ExpectedVerdict::Flagged => true,
+            ExpectedVerdict::Share { least, .. } => {
+                self.flagged * 1_000 < u64::from(least) * self.runs
             }
-            ExpectedVerdict::Share { .. } => self.first_flagged.or(self.first_inconclusive),
         };
-        let verdict_failed = !self.verdict_holds();
-        self.culprit
-            .or(by_verdict.filter(|_| verdict_failed))
-            .or(self.first)
+        let by_verdict = if has_too_few_flagged {
+            self.first_unflagged
+        } else {
+            self.first_flagged.or(self.first_inconclusive)
+        };
+        let by_verdict = by_verdict.filter(|_| !self.verdict_holds());
+        self.culprit.or(by_verdict).or(self.first)
     }
 }
 

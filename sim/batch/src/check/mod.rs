@@ -112,24 +112,11 @@ pub fn check(
     check_with_overrides(options, None, &[], observer)
 }
 
-/// Checks real servers against the expectations that apply to them: those that name the modelled
-/// version nearest to theirs, and those that name no behaviour.
-///
-/// Regression entries are left out, because their seeds reproduce runs of the model only.
-///
-/// # Errors
-/// As [`check`].
-pub fn check_real_servers(
-    options: &CheckOptions,
-    servers: &'static Behaviour,
-    observer: &mut impl ProgressListener<CheckProgress>,
-) -> Result<CheckResults, CheckError> {
-    check_with_overrides(options, Some(servers), &[], observer)
-}
-
 /// Checks the model, or `servers` if given, with `overrides` applied to every scenario.
 ///
-/// With overrides, regression entries are left out, because they pin runs of unchanged scenarios.
+/// Real servers get the expectations that name the modelled version nearest to theirs, and those
+/// that name no behaviour. With servers or overrides, regression entries are left out, because
+/// they pin runs of the model on unchanged scenarios.
 ///
 /// # Errors
 /// As [`check`], and if an override does not fit a scenario.

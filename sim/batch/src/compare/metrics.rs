@@ -279,11 +279,11 @@ impl Sink for MetricsSink {
                 self.load.released(now);
             }
             Event::Net(TcpEvent::Closed { from, to, .. }) => {
-                if let Some(node) = self.node(to) {
-                    self.postponed.peer_gone(node, from, now, &mut self.series);
-                } else if let Some(node) = self.node(from) {
-                    // The server closed it, as `CLIENT KILL` does.
-                    self.postponed.peer_gone(node, to, now, &mut self.series);
+                // A server may close it too, as `CLIENT KILL` does.
+                let ends =
+                    [(to, from), (from, to)].map(|(node, peer)| Some((self.node(node)?, peer)));
+                if let Some(connection) = ends[0].or(ends[1]) {
+                    self.postponed.peer_gone(connection, now, &mut self.series);
                 }
             }
             Event::Fault {

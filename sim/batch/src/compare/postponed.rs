@@ -32,27 +32,21 @@ impl PostponedCommandTracker {
     /// Ends all postponements at `node`, because it re-executes the commands or its process ended.
     /// A command that is postponed again counts again.
     pub(super) fn released(&mut self, node: NodeId, now: Time, series: &mut SeriesTally) {
-        self.drop_held(now, series, |held| held.node == node);
+        self.end(now, series, |held| held.node == node);
     }
 
     /// Ends the postponements on a connection that closed.
-    pub(super) fn peer_gone(
-        &mut self,
-        node: NodeId,
-        peer: HostId,
-        now: Time,
-        series: &mut SeriesTally,
-    ) {
-        self.drop_held(now, series, |held| held.node == node && held.peer == peer);
+    pub(super) fn peer_gone(&mut self, at: (NodeId, HostId), now: Time, series: &mut SeriesTally) {
+        self.end(now, series, |held| (held.node, held.peer) == at);
     }
 
-    fn drop_held(
+    fn end(
         &mut self,
         now: Time,
         series: &mut SeriesTally,
-        gone: impl Fn(&PostponedCommand) -> bool,
+        ends: impl Fn(&PostponedCommand) -> bool,
     ) {
-        for held in self.held.extract_if(.., |held| gone(held)) {
+        for held in self.held.extract_if(.., |held| ends(held)) {
             self.longest = self.longest.max(now.since(held.since));
             series.postponed(held.since, now);
         }
@@ -61,7 +55,7 @@ impl PostponedCommandTracker {
     /// Ends the remaining postponements at `end`. Returns their total number and the longest
     /// duration.
     pub(super) fn finish(mut self, end: Time, series: &mut SeriesTally) -> (u64, Duration) {
-        self.drop_held(end, series, |_| true);
+        self.end(end, series, |_| true);
         (self.count, self.longest)
     }
 }
@@ -88,7 +82,7 @@ mod tests {
         let mut postponed = PostponedCommandTracker::default();
         postponed.postponed(A, HostId(7), Time(10));
         postponed.postponed(A, HostId(8), Time(20));
-        postponed.peer_gone(A, HostId(7), Time(15), &mut SeriesTally::default());
+        postponed.peer_gone((A, HostId(7)), Time(15), &mut SeriesTally::default());
         let finished = postponed.finish(Time(100), &mut SeriesTally::default());
         assert_eq!(finished, (2, Duration(80)));
     }

@@ -16,7 +16,7 @@ use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::ProgressListener;
-use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder, available_threads};
+use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder, available_threads, break_if};
 use crate::seeds::Seeds;
 
 /// The options of [`compare`].
@@ -94,12 +94,9 @@ pub enum CompareOutcome {
 /// If the list is empty or has a duplicate.
 pub fn check_behaviours(behaviours: &[&'static Behaviour]) -> Result<(), Error> {
     for (index, behaviour) in behaviours.iter().enumerate() {
-        let mut before = behaviours[..index].iter();
-        if before.any(|other| other.name == behaviour.name) {
-            return Err(Error::Input(format!(
-                "behaviour \"{}\" is named twice",
-                behaviour.name
-            )));
+        let name = behaviour.name;
+        if behaviours[..index].iter().any(|other| other.name == name) {
+            return Err(Error::Input(format!("behaviour \"{name}\" is named twice")));
         }
     }
     if behaviours.is_empty() {
@@ -212,10 +209,6 @@ impl<O: ProgressListener<CompareProgress>> JobResultCollector<Runs> for CompareC
         self.checkpointer.save_if_due(self.observer);
         // The stop is sticky, so that the remaining scenarios do not start.
         self.stopped |= flow.is_break();
-        if self.stopped {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
+        break_if(self.stopped)
     }
 }

@@ -1,6 +1,5 @@
 //! The checkpointed state of a comparison.
 
-use rebound_sim::results::SeedSpan;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
@@ -184,15 +183,12 @@ impl SavedComparisons {
         plans: impl Iterator<Item = Option<&'p Plan>>,
     ) -> CompareReport {
         let scenarios = self.scenarios.iter().zip(plans);
+        // A scenario that was interrupted has fewer, as its verdicts show.
+        let done = self.seeds_done().max().unwrap_or(self.seeds.count());
         CompareReport {
             schema: CompareReport::SCHEMA.to_owned(),
             model: model.to_owned(),
-            seeds: SeedSpan {
-                from: self.seeds.0.start.to_string(),
-                to: self.seeds.0.end.to_string(),
-                // A scenario that was interrupted has fewer, as its verdicts show.
-                done: self.seeds_done().max().unwrap_or(self.seeds.count()),
-            },
+            seeds: self.seeds.span(done),
             intervals: IntervalMethod::default(),
             scenarios: scenarios
                 .map(|(one, plan)| one.figures.report(behaviours, one.reference(), plan))

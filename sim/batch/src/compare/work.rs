@@ -52,16 +52,11 @@ impl ComparisonJobs<'_> {
         let verifies = seed.is_multiple_of(VERIFY_EVERY);
         let each = runners.iter_mut().zip(self.behaviours);
         each.map(|(retained, behaviour)| {
-            let run = match retained {
-                Some(runner) => measure_run(self.plan, behaviour, runner, seed, verifies),
-                None => measure_run(
-                    self.plan,
-                    behaviour,
-                    &mut self.runner(behaviour),
-                    seed,
-                    verifies,
-                ),
+            let runner = match retained {
+                Some(runner) => runner,
+                None => &mut self.runner(behaviour),
             };
+            let run = measure_run(self.plan, behaviour, runner, seed, verifies);
             self.ran.fetch_add(1, Ordering::Relaxed);
             run
         })

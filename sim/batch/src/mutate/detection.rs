@@ -12,8 +12,9 @@ use xxhash_rust::xxh3::Xxh3Default;
 use super::report::{Mutant, MutantOutcome, ScenarioMutants};
 use crate::check::{ExpectationTally, relax_for};
 use crate::error::Error;
-use crate::panics::{catch_panic, catch_run_panic};
+use crate::panics::{catch_panic, try_run};
 use crate::seeds::Seeds;
+use crate::verify::RunSpec;
 
 /// The runs of a scenario under the unmodified model.
 pub(super) struct BaselineRuns<'a> {
@@ -48,7 +49,7 @@ impl<'a> BaselineRuns<'a> {
         let (mut traces, mut most_events) = (Xxh3Default::new(), 0);
         let mut silent = CheckId::ALL.to_vec();
         for seed in seeds.0.clone() {
-            let run = catch_run_panic(plan, behaviour, seed, || runner.run(seed, &mut NoTrace))?;
+            let run = try_run(plan, behaviour, &mut runner, seed)?;
             tally.add(seed, &run);
             traces.update(run.trace_hash.as_bytes());
             most_events = most_events.max(run.events);
@@ -102,7 +103,9 @@ impl<'a> BaselineRuns<'a> {
             tally.add(seed, &run);
             if tally.is_refuted_early() {
                 drop(runner);
-                let by = describe_difference(&run, &self.repeat(seed)?);
+                // Repeating one seed is cheaper than keeping every report.
+                let unmodified = RunSpec::new(Arc::clone(&self.plan), self.behaviour, seed);
+                let by = describe_difference(&run, &unmodified.run(&mut NoTrace)?);
                 return Ok(noticed(Some(seed), by));
             }
         }
@@ -110,13 +113,6 @@ impl<'a> BaselineRuns<'a> {
             (false, _) => noticed(tally.culprit(), tally.found()),
             (true, true) => Mutant::plain(defect, MutantOutcome::Unseen),
             (true, false) => Mutant::plain(defect, MutantOutcome::NotReached),
-        })
-    }
-
-    /// Runs one seed of the unmodified model again, which is cheaper than keeping every report.
-    fn repeat(&self, seed: u64) -> Result<RunReport, Error> {
-        catch_run_panic(&self.plan, self.behaviour, seed, || {
-            ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour).run(seed, &mut NoTrace)
         })
     }
 }

@@ -4,6 +4,7 @@
 mod detection;
 mod report;
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_sim::results::MODEL;
@@ -65,13 +66,14 @@ pub fn mutate(
         }
     }
     let threads = memory_limit::max_threads(options.threads, options.plans.iter().map(Arc::as_ref));
-    let mut work = MutationJobRunner {
-        pool: Pool::new(threads, ResultOrder::OfJobs),
-        tried: 0,
-        of: (options.plans.len() * (1 + options.defects.len())) as u64,
-        observer,
+    let pool = Pool::new(threads, ResultOrder::OfJobs);
+    let mut progress = |tried: usize, of: usize| {
+        let (tried, of) = (tried as u64, of as u64);
+        observer.progress(&MutateProgress { tried, of })
     };
-    let unmodified = work.run_all(options.plans.iter().collect(), |plan| {
+    let plans = options.plans.len();
+    let tick = |done| progress(done, plans * (1 + options.defects.len()));
+    let unmodified = run_all(pool, options.plans.iter(), tick, |plan| {
         let behaviour = options.behaviour.unwrap_or(plan.behaviour);
         BaselineRuns::run(plan, behaviour, &options.seeds)
     })?;
@@ -81,8 +83,8 @@ pub fn mutate(
             pairs.extend(options.defects.iter().map(|defect| (index, *defect)));
         }
     }
-    work.of = (unmodified.len() + pairs.len()) as u64;
-    let tried = work.run_all(pairs, |(index, defect)| {
+    let tick = |done| progress(plans + done, plans + pairs.len());
+    let tried = run_all(pool, pairs.iter(), tick, |&(index, defect)| {
         Ok((index, unmodified[index].try_defect(defect)?))
     })?;
     let mut scenarios: Vec<ScenarioMutants> = unmodified
@@ -100,28 +102,14 @@ pub fn mutate(
     })
 }
 
-/// A thread pool that reports progress across several batches of jobs.
-struct MutationJobRunner<'a, O> {
+/// Returns the results of all `jobs` in order, unless `tick` breaks. It gets the number done.
+fn run_all<J, T: Send>(
     pool: Pool,
-    tried: u64,
-    of: u64,
-    observer: &'a mut O,
-}
-
-impl<O: ProgressListener<MutateProgress>> MutationJobRunner<'_, O> {
-    /// Runs `jobs` and returns their results in order.
-    fn run_all<J: Send, T: Send>(
-        &mut self,
-        jobs: Vec<J>,
-        job: impl Fn(J) -> Result<T, Error> + Sync,
-    ) -> Result<Vec<T>, Error> {
-        let (count, before, of) = (jobs.len(), self.tried, self.of);
-        let tick = |done: &[T]| {
-            let tried = before + done.len() as u64;
-            self.observer.progress(&MutateProgress { tried, of })
-        };
-        let done = (self.pool).results_observed(jobs, || (), |(), one| job(one), tick)?;
-        self.tried += done.len() as u64;
-        (done.len() == count).then_some(done).ok_or(Error::Stopped)
-    }
+    jobs: impl ExactSizeIterator<Item = J> + Send,
+    mut tick: impl FnMut(usize) -> ControlFlow<()>,
+    work: impl Fn(J) -> Result<T, Error> + Sync,
+) -> Result<Vec<T>, Error> {
+    let (count, tick) = (jobs.len(), |done: &[T]| tick(done.len()));
+    let done = pool.results_observed(jobs, || (), |(), job| work(job), tick)?;
+    (done.len() == count).then_some(done).ok_or(Error::Stopped)
 }

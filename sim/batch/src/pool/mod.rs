@@ -38,6 +38,7 @@ use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use crate::error::Error;
 use crate::panics::{Panic, catch_panic};
 
 #[doc(hidden)]
@@ -90,6 +91,26 @@ pub trait JobResultCollector<T> {
     fn tick(&mut self) -> ControlFlow<()>;
 }
 
+/// A closure receives each job's index and result, and never stops the pool.
+impl<T, F: FnMut(usize, T)> JobResultCollector<T> for F {
+    fn done(&mut self, job: usize, result: T) {
+        self(job, result);
+    }
+
+    fn tick(&mut self) -> ControlFlow<()> {
+        ControlFlow::Continue(())
+    }
+}
+
+/// Returns the answer of a [`JobResultCollector::tick`] that stops the pool if `stop` is set.
+pub fn break_if(stop: bool) -> ControlFlow<()> {
+    if stop {
+        ControlFlow::Break(())
+    } else {
+        ControlFlow::Continue(())
+    }
+}
+
 /// A cancellation flag. Once it is set, the pool starts no more jobs. A long job should poll it and
 /// return its partial result.
 #[derive(Debug, Default)]
@@ -122,6 +143,15 @@ impl Pool {
         }
     }
 
+    /// Like [`Pool::results`], for work that keeps no state between jobs.
+    pub(crate) fn map<J, T: Send>(
+        &self,
+        jobs: impl IntoIterator<Item = J, IntoIter: Send>,
+        work: impl Fn(J) -> Result<T, Error> + Sync,
+    ) -> Result<Vec<T>, Error> {
+        self.results(jobs, || (), |(), job| work(job))
+    }
+
     /// Runs `work` on all jobs and returns the results in the order of jobs.
     ///
     /// # Errors
@@ -135,9 +165,12 @@ impl Pool {
         self.results_observed(jobs, state, work, |_| ControlFlow::Continue(()))
     }
 
-    /// Like [`Pool::results`], but shows `tick` the results so far. If it breaks, the remaining
-    /// results are missing.
-    pub(crate) fn results_observed<J, S, T: Send, E: Send + From<Panic>>(
+    /// Runs `work` on all jobs and returns the results in the order of jobs. `tick` sees the
+    /// results so far, and if it breaks, the remaining ones are missing.
+    ///
+    /// # Errors
+    /// As [`Pool::run`].
+    pub fn results_observed<J, S, T: Send, E: Send + From<Panic>>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         state: impl Fn() -> S + Sync,
@@ -208,10 +241,7 @@ impl Pool {
                 }
             }
         });
-        match results.failure {
-            Some((_, failure)) => Err(failure),
-            None => Ok(()),
-        }
+        results.failure.map_or(Ok(()), |(_, failure)| Err(failure))
     }
 }
 

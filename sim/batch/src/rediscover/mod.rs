@@ -59,7 +59,7 @@ pub fn rediscover(
 ) -> Result<Vec<Vec<Vec<u64>>>, Error> {
     let half = starts.div_ceil(2);
     let is_open = |seeds: &Vec<u64>| seeds.iter().filter(|seeds| **seeds == 0).count() < half;
-    let work = |(): &mut (), (benchmark, guide): &(&SearchBenchmark, FaultSearchStrategy)| {
+    Pool::new(threads, ResultOrder::OfJobs).map(searches, |(benchmark, guide)| {
         let mut all = vec![Vec::new(); benchmark.known.len()];
         for start in 0..starts as u64 {
             let open = benchmark.known.iter().zip(&mut all);
@@ -67,8 +67,7 @@ pub fn rediscover(
             benchmark.search(*guide, start * START_SPACING, open.collect())?;
         }
         Ok(all)
-    };
-    Pool::new(threads, ResultOrder::OfJobs).results(searches, || (), work)
+    })
 }
 
 /// Returns the upper median over `starts` starts, or `None` if half of them found nothing.

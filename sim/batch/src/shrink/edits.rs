@@ -77,9 +77,20 @@ impl RandomChoiceSet {
 /// The top-level fields that are never edited.
 const FIXED_FIELDS: [&str; 2] = ["name", "behaviour"];
 
+fn member(step: &PathSegment) -> Option<&str> {
+    match step {
+        PathSegment::Member(name) => Some(name),
+        PathSegment::Element(_) => None,
+    }
+}
+
+/// Returns whether `path` leads to a field with one of these names.
+fn ends_in(path: &JsonPath, fields: &[&str]) -> bool {
+    (path.last().and_then(member)).is_some_and(|field| fields.contains(&field))
+}
+
 fn is_fixed(path: &JsonPath) -> bool {
-    matches!(&path[..], [PathSegment::Member(field)] if FIXED_FIELDS.contains(&field.as_str()))
-        || matches!(path.last(), Some(PathSegment::Member(field)) if field == "name")
+    (path.len() == 1 && ends_in(path, &FIXED_FIELDS)) || ends_in(path, &["name"])
 }
 
 /// Removes each part of the scenario, containers before their contents.
@@ -95,9 +106,7 @@ pub(super) fn parts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 pub(super) fn words(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
-        let in_run = path
-            .iter()
-            .any(|step| matches!(step, PathSegment::Member(name) if name == "run"));
+        let in_run = path.iter().any(|step| member(step) == Some("run"));
         let Some(Value::String(command)) = at(&best.scenario, &path).filter(|_| in_run) else {
             continue;
         };
@@ -105,10 +114,7 @@ pub(super) fn words(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
         for together in [3, 2, 1] {
             for first in 1..words.len().saturating_sub(together - 1) {
                 let left = [&words[..first], &words[first + together..]].concat();
-                edits.push(ShrinkEdit::With(
-                    path.clone(),
-                    Value::String(left.join(" ")),
-                ));
+                edits.push(ShrinkEdit::With(path.clone(), json!(left.join(" "))));
             }
         }
     }
@@ -134,11 +140,8 @@ const COUNTS: [&str; 11] = [
 pub(super) fn counts(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
-        let Some(PathSegment::Member(field)) = path.last() else {
-            continue;
-        };
         let number = at(&best.scenario, &path).and_then(Value::as_u64);
-        if let Some(number) = number.filter(|_| COUNTS.contains(&field.as_str())) {
+        if let Some(number) = number.filter(|_| ends_in(&path, &COUNTS)) {
             let smaller = fewer(number).map(|fewer| ShrinkEdit::With(path.clone(), json!(fewer)));
             edits.extend(smaller);
         }
@@ -267,9 +270,9 @@ type Times = Vec<(JsonPath, Duration)>;
 
 /// Returns the non-zero times in these fields.
 fn times_in(scenario: &Value, fields: &[&str]) -> Times {
-    let in_fields = |path: &JsonPath| matches!(path.last(), Some(PathSegment::Member(field)) if fields.contains(&field.as_str()));
-    let places = places(scenario).into_iter().filter(in_fields);
+    let places = places(scenario).into_iter();
     places
+        .filter(|path| ends_in(path, fields))
         .filter_map(|path| {
             let time = Duration::parse(at(scenario, &path)?.as_str()?).ok()?;
             Some((path, time))
@@ -300,12 +303,7 @@ fn map_times(
 /// Changes several times at once: shifts all instants earlier, scales all times down, or shortens a
 /// pair by the same amount.
 fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
-    const LEADS: [Duration; 4] = [
-        Duration::millis(1),
-        Duration::millis(10),
-        Duration::millis(100),
-        Duration::secs(1),
-    ];
+    let leads = [1, 10, 100, 1_000].map(Duration::millis);
     let instants = times_in(scenario, &INSTANTS);
     let all: Times = instants
         .iter()
@@ -313,14 +311,12 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
         .chain(times_in(scenario, &SPANS))
         .collect();
     let by = |first: Duration, times: &Times| -> Vec<ShrinkEdit> {
-        let leads = LEADS.into_iter().filter(|lead| *lead < first);
+        let leads = leads.into_iter().filter(|lead| *lead < first);
         leads
             .filter_map(|lead| map_times(scenario, times, |time| time - (first - lead)))
             .collect()
     };
-    let is_phase =
-        |path: &JsonPath| matches!(&path[0], PathSegment::Member(field) if field == "phases");
-    let happens = instants.iter().filter(|(path, _)| !is_phase(path));
+    let happens = (instants.iter()).filter(|(path, _)| member(&path[0]) != Some("phases"));
     let first = happens.map(|(_, time)| *time).min().unwrap_or_default();
     let mut edits = by(first, &instants);
     let parts = [1_000, 100, 10].into_iter();

@@ -54,16 +54,8 @@ fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
     let steps = list(&run.scenario, "timeline").iter().map(describe_step);
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
-    let sentences: Vec<String> = steps
-        .chain(choices)
-        .map(|clause| sentence(&clause))
-        .collect();
-    let reproduces = format!("It shows {same}.");
-    if sentences.is_empty() {
-        reproduces
-    } else {
-        format!("{} {reproduces}", sentences.join(" "))
-    }
+    let sentences = steps.chain(choices).map(|clause| sentence(&clause) + " ");
+    format!("{}It shows {same}.", sentences.collect::<String>())
 }
 
 fn sentence(clause: &str) -> String {
@@ -119,12 +111,14 @@ pub(crate) fn describe_step(item: &Value) -> String {
                 (Some(from), Some(to)) => format!("connections from {from} to {to} have"),
                 (_, _) => format!("{} has", field("node").unwrap_or_default()),
             };
-            let lasts = field("lasts").map_or(String::new(), |lasts| format!(" for {lasts}"));
-            let again = field("restart_after").map_or(String::new(), |after| {
-                format!(", and is back after {after}")
-            });
-            let version = field("behaviour").map_or(String::new(), |it| format!(" as {it}"));
-            let address = field("address").map_or(String::new(), |it| format!(" at {it}"));
+            let phrase = |before: &str, name| {
+                field(name).map_or(String::new(), |it| format!("{before} {it}"))
+            };
+            let (lasts, again) = (
+                phrase(" for", "lasts"),
+                phrase(", and is back after", "restart_after"),
+            );
+            let (version, address) = (phrase(" as", "behaviour"), phrase(" at", "address"));
             format!(
                 "{subject} a {}{version}{address}{lasts}{again}",
                 kind.replace('_', " ")
@@ -139,14 +133,9 @@ pub fn text(scenario: &Value) -> String {
     let Some(fields) = scenario.as_object() else {
         return scenario.to_string();
     };
-    let index = |name: &str| {
-        ORDER
-            .iter()
-            .position(|known| *known == name)
-            .unwrap_or(ORDER.len())
-    };
+    let rank = |name: &str| ORDER.iter().take_while(|known| **known != name).count();
     let mut names: Vec<&String> = fields.keys().collect();
-    names.sort_by_key(|name| (index(name), name.as_str()));
+    names.sort_by_key(|name| (rank(name), name.as_str()));
     let lines = names.into_iter().map(|name| {
         let value = &fields[name];
         let value = match (value.as_array(), value.as_object()) {

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
-use std::sync::Mutex;
 use std::time::Instant;
 
 use super::candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit, ShrinkTrialResult};
@@ -13,7 +12,7 @@ use rebound_sim::results::RunReport;
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder};
+use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder, break_if};
 
 /// The event budget for all trials: a few seconds on two cores.
 const EVENT_BUDGET: u64 = 25_000_000;
@@ -43,7 +42,7 @@ pub(super) struct Shrinker<'o> {
     until: Option<Instant>,
     observer: &'o mut dyn ProgressListener<ShrinkProgress>,
     /// The hashes of rejected candidates, so that none is run twice.
-    rejected: Mutex<BTreeSet<u128>>,
+    rejected: BTreeSet<u128>,
     pub trials: u64,
     cost: u64,
 }
@@ -63,7 +62,7 @@ impl<'o> Shrinker<'o> {
             threads: options.threads,
             until: options.max_time.map(|time| Instant::now() + time),
             observer,
-            rejected: Mutex::default(),
+            rejected: BTreeSet::new(),
             trials: 0,
             cost: 0,
         }
@@ -78,7 +77,7 @@ impl<'o> Shrinker<'o> {
         let mut kept = false;
         loop {
             let all = edits(&self.best);
-            let Some(left) = all.get(next..).filter(|left| !left.is_empty()) else {
+            let Some(left @ [_, ..]) = all.get(next..) else {
                 return Ok(kept);
             };
             match self.first_within(left, self.size_limit())? {
@@ -107,19 +106,12 @@ impl<'o> Shrinker<'o> {
         if self.cost > EVENT_BUDGET {
             return Err(ShrinkInterruption::Early);
         }
-        if let Ok(rejected) = self.rejected.get_mut() {
-            rejected.extend(self.best.key());
-        }
+        self.rejected.extend(self.best.key());
         let (wanted, best, rejected) = (&self.wanted, &self.best, &self.rejected);
         let try_one = |(): &mut (), edit: &ShrinkEdit, _: &_| {
             let candidate = edit.apply(best);
             let key = candidate.key();
-            let is_known = |key| {
-                rejected
-                    .lock()
-                    .is_ok_and(|rejected| rejected.contains(&key))
-            };
-            let trial = if key.is_some_and(is_known) {
+            let trial = if key.is_some_and(|key| rejected.contains(&key)) {
                 ShrinkTrialResult::rejected(0)
             } else {
                 candidate.evaluate(wanted, most)
@@ -140,9 +132,7 @@ impl<'o> Shrinker<'o> {
         };
         Pool::new(self.threads, ResultOrder::OfJobs).run(edits, || (), try_one, &mut results)?;
         (self.trials, self.cost) = (results.progress.trials, results.cost);
-        if let Ok(known) = self.rejected.get_mut() {
-            known.extend(results.rejected);
-        }
+        self.rejected.extend(results.rejected);
         if let Some((index, candidate, report)) = results.found {
             self.best = candidate.without_unmet(&report);
             self.report = *report;
@@ -168,14 +158,11 @@ struct ShrinkTrialCollector<'a> {
     ended: bool,
 }
 
-impl JobResultCollector<(ShrinkCandidate, Option<u128>, ShrinkTrialResult)>
-    for ShrinkTrialCollector<'_>
-{
-    fn done(
-        &mut self,
-        index: usize,
-        (candidate, key, trial): (ShrinkCandidate, Option<u128>, ShrinkTrialResult),
-    ) {
+/// A candidate with its [key](ShrinkCandidate::key) and its result.
+type TriedCandidate = (ShrinkCandidate, Option<u128>, ShrinkTrialResult);
+
+impl JobResultCollector<TriedCandidate> for ShrinkTrialCollector<'_> {
+    fn done(&mut self, index: usize, (candidate, key, trial): TriedCandidate) {
         if self.found.is_some() || self.ended {
             return;
         }
@@ -193,10 +180,6 @@ impl JobResultCollector<(ShrinkCandidate, Option<u128>, ShrinkTrialResult)>
         if late || self.observer.progress(&self.progress).is_break() {
             self.ended = true;
         }
-        if self.found.is_some() || self.ended {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
+        break_if(self.found.is_some() || self.ended)
     }
 }

@@ -14,7 +14,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{SweepReport, SweepTally, Verdict};
+use rebound_sim::results::{SweepIdentity, SweepReport, SweepTally, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
@@ -26,9 +26,9 @@ pub use fuzzer::FaultSearchStrategy;
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{JobResultCollector, Pool, ResultOrder};
+use crate::pool::{JobResultCollector, Pool, ResultOrder, break_if};
 use crate::seeds::Seeds;
-use crate::sweep::{SweepProgress, sweep_of};
+use crate::sweep::SweepProgress;
 use coverage::CoverageDomain;
 use findings::{FindingLog, MinimisedFindings};
 use fuzzer::{ExecutedFaultTrial, Fuzzer};
@@ -131,12 +131,8 @@ pub fn swarm(
             let executed = fuzzer.run(trial)?;
             Ok::<_, Error>((finds.examine(&fuzzer, *seed, &executed, stop)?, executed))
         };
-        pool.run(
-            &round,
-            || (),
-            |(), job, stop| run(job, stop).into(),
-            &mut collector,
-        )?;
+        let work = |(): &mut (), job, stop: &_| run(job, stop).into();
+        pool.run(&round, || (), work, &mut collector)?;
         for ((seed, _), (examined, executed)) in
             round.iter().zip(std::mem::take(&mut collector.round))
         {
@@ -187,7 +183,14 @@ impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
 
     fn report(&self, options: &SwarmOptions, fuzzer: &Fuzzer, finds: &FindingLog) -> SwarmReport {
         let plan = &options.plan;
-        let of = sweep_of(plan, options.behaviour, &options.seeds);
+        let of = SweepIdentity {
+            scenario: &plan.name,
+            scenario_path: &plan.path,
+            scenario_hash: format!("{:032x}", plan.hash),
+            behaviour: options.behaviour.name,
+            not_compared: plan.not_compared(options.behaviour),
+            seeds: options.seeds.0.clone(),
+        };
         let domain = CoverageDomain::new(plan, options.behaviour);
         SwarmReport {
             schema: SwarmReport::SCHEMA.to_owned(),
@@ -217,11 +220,9 @@ impl<O: ProgressListener<SweepProgress>> JobResultCollector<(MinimisedFindings, 
         let late = self
             .max_time
             .is_some_and(|most| self.progress.elapsed >= most);
-        if late || self.observer.progress(&self.progress).is_break() {
-            self.stopped = true;
-            return ControlFlow::Break(());
-        }
-        ControlFlow::Continue(())
+        let stops = late || self.observer.progress(&self.progress).is_break();
+        self.stopped |= stops;
+        break_if(stops)
     }
 }
 

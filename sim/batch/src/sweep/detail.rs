@@ -51,24 +51,14 @@ impl Sink for SweepDetailSink {
     #[inline]
     fn record(&mut self, record: &Record) {
         self.measures.record(record);
-        match record.event {
-            Event::Client(_, ClientEvent::Hop { .. }) => self.redirects.add(record.at, 1),
-            Event::Client(_, ClientEvent::Ended { hops, bounces, .. }) => {
-                self.chains.add(u64::from(hops));
-                self.bounces.add(u64::from(bounces));
-            }
-            Event::Client(
-                _,
-                ClientEvent::Issued { .. }
-                | ClientEvent::Ignored { .. }
-                | ClientEvent::Element { .. }
-                | ClientEvent::Heard { .. }
-                | ClientEvent::SubscriptionLost { .. },
-            )
-            | Event::Node(..)
-            | Event::Net(_)
-            | Event::Fault { .. }
-            | Event::Sentinel { .. } => {}
+        let Event::Client(_, event) = record.event else {
+            return;
+        };
+        if let ClientEvent::Hop { .. } = event {
+            self.redirects.add(record.at, 1);
+        } else if let ClientEvent::Ended { hops, bounces, .. } = event {
+            self.chains.add(u64::from(hops));
+            self.bounces.add(u64::from(bounces));
         }
     }
 }

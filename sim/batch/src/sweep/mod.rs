@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{MODEL, SweepIdentity, SweepReport, SweepTally};
+use rebound_sim::results::{MODEL, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -20,7 +20,7 @@ use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::ProgressListener;
-use crate::pool::{JobResultCollector, Pool, ResultOrder, available_threads};
+use crate::pool::{JobResultCollector, Pool, ResultOrder, available_threads, break_if};
 use crate::seeds::Seeds;
 use chunks::SeedChunks;
 
@@ -172,10 +172,8 @@ impl<O: ProgressListener<SweepProgress>> JobResultCollector<SeedChunkResult>
     fn tick(&mut self) -> ControlFlow<()> {
         let flow = self.observer.progress(&self.progress());
         self.checkpointer.save_if_due(self.observer);
-        match self.max_time {
-            Some(limit) if self.began.elapsed() >= limit => ControlFlow::Break(()),
-            Some(_) | None => flow,
-        }
+        let is_late = (self.max_time).is_some_and(|limit| self.began.elapsed() >= limit);
+        break_if(is_late || flow.is_break())
     }
 }
 
@@ -186,26 +184,7 @@ fn reproduce(work: &SweepJobs<'_>, tally: &SweepTally, threads: usize) -> Result
     let mut marks: Vec<_> = tally.flagged().iter().chain(worst).collect();
     marks.sort_unstable();
     marks.dedup();
-    Pool::new(threads, ResultOrder::OfJobs).results(
-        marks,
-        || (),
-        |(), mark| work.reproduce(mark.seed, &mark.trace_hash),
-    )?;
+    let pool = Pool::new(threads, ResultOrder::OfJobs);
+    pool.map(marks, |mark| work.reproduce(mark.seed, &mark.trace_hash))?;
     Ok(())
-}
-
-/// Returns the identity of a sweep for its report.
-pub(crate) fn sweep_of<'a>(
-    plan: &'a Plan,
-    behaviour: &'a Behaviour,
-    seeds: &Seeds,
-) -> SweepIdentity<'a> {
-    SweepIdentity {
-        scenario: &plan.name,
-        scenario_path: &plan.path,
-        scenario_hash: format!("{:032x}", plan.hash),
-        behaviour: behaviour.name,
-        not_compared: plan.not_compared(behaviour),
-        seeds: seeds.0.clone(),
-    }
 }

@@ -4,16 +4,14 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rebound_sim::results::{RunReport, SweepTally, Verdict};
-
-use rebound_sim::trace::NoTrace;
+use rebound_sim::results::{SweepTally, Verdict};
 
 use rebound_sim::world::ScenarioRunner;
 
 use super::SweepOptions;
 use super::detail::SweepDetailSink;
 use crate::error::Error;
-use crate::panics::catch_run_panic;
+use crate::panics::{catch_run_panic, try_run};
 use crate::pool::{JobOutcome, StopFlag};
 use crate::verify::{check_trace, mismatch};
 
@@ -63,12 +61,6 @@ impl SweepJobs<'_> {
         JobOutcome::Done(SeedChunkResult { seeds, tally })
     }
 
-    fn run(&self, runner: &mut ScenarioRunner, seed: u64) -> Result<RunReport, Error> {
-        catch_run_panic(&self.0.plan, self.0.behaviour, seed, || {
-            runner.run(seed, &mut NoTrace)
-        })
-    }
-
     fn run_seed(
         &self,
         runner: &mut ScenarioRunner,
@@ -76,19 +68,20 @@ impl SweepJobs<'_> {
         tally: &mut SweepTally,
         counters: &SweepProgressCounters,
     ) -> Result<(), Error> {
+        let (plan, behaviour) = (&self.0.plan, self.0.behaviour);
         let report = if self.0.detail {
-            catch_run_panic(&self.0.plan, self.0.behaviour, seed, || {
-                let mut sink = SweepDetailSink::new(&self.0.plan);
+            catch_run_panic(plan, behaviour, seed, || {
+                let mut sink = SweepDetailSink::new(plan);
                 let report = runner.run(seed, &mut sink);
                 sink.finish(seed, &report, runner, tally.detail_mut());
                 report
             })?
         } else {
-            self.run(runner, seed)?
+            try_run(plan, behaviour, runner, seed)?
         };
         let flagged = report.verdict == Verdict::Flagged;
         if self.0.verify || (flagged && seed.is_multiple_of(VERIFY_EVERY)) {
-            let again = self.run(runner, seed)?;
+            let again = try_run(plan, behaviour, runner, seed)?;
             if again != report {
                 let text = mismatch(seed, &report.trace_hash, &again.trace_hash);
                 return Err(Error::Nondeterminism(text));
@@ -109,7 +102,7 @@ impl SweepJobs<'_> {
     /// # Errors
     /// If they differ.
     pub fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
-        let again = self.run(&mut self.runner(), seed)?;
+        let again = try_run(&self.0.plan, self.0.behaviour, &mut self.runner(), seed)?;
         check_trace(seed, trace_hash, &again.trace_hash)
     }
 }

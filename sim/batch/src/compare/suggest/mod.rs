@@ -126,8 +126,9 @@ fn run_baseline(
     pool: &Pool,
 ) -> Result<(Seeds, RunsBySeed), Error> {
     let run = |range: std::ops::Range<u64>, verified: Option<u64>| {
-        let work = |(): &mut (), seed| Ok((seed, baseline.run(seed, verified == Some(seed))?));
-        pool.results::<_, _, _, Error>(range, || (), work)
+        pool.map(range, |seed| {
+            Ok((seed, baseline.run(seed, verified == Some(seed))?))
+        })
     };
     let initial = seeds.clone().unwrap_or(Seeds(0..MIN_SEEDS));
     if !(MIN_SEEDS..=MAX_SEEDS).contains(&initial.count()) {
@@ -210,14 +211,13 @@ impl ChangeSearch {
             .flat_map(|index| seeds.iter().map(move |seed| (index, *seed)))
             .filter(|(index, seed)| !trials[*index].runs.contains_key(seed))
             .collect();
-        let work = |(): &mut (), &(index, seed): &(usize, u64)| {
+        let results = self.pool.map(&jobs, |&(index, seed)| {
             match trials[index].variant.run(seed, false) {
                 // A real server may refuse a setting.
                 Err(Error::Input(why)) => Ok(Err(why)),
                 result => result.map(Ok),
             }
-        };
-        let results = self.pool.results(&jobs, || (), work)?;
+        })?;
         let mut problems: BTreeMap<usize, String> = BTreeMap::new();
         for (&(index, seed), result) in jobs.iter().zip(results) {
             let original = &self.baseline[&seed].0;

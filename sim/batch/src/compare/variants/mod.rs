@@ -5,7 +5,7 @@ mod tally;
 
 use std::sync::Arc;
 
-use rebound_sim::results::{MODEL, RunReport, SeedSpan};
+use rebound_sim::results::{MODEL, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
@@ -59,10 +59,8 @@ impl ScenarioVariant {
 /// Returns a pool whose threads each have memory for the largest of `variants`.
 pub(super) fn pool_for(variants: &[ScenarioVariant], threads: usize) -> Pool {
     let plans = variants.iter().map(|variant| &*variant.plan);
-    Pool::new(
-        memory_limit::max_threads(threads, plans),
-        ResultOrder::OfJobs,
-    )
+    let threads = memory_limit::max_threads(threads, plans);
+    Pool::new(threads, ResultOrder::OfJobs)
 }
 
 /// Runs every seed under every variant, and compares each variant with the first.
@@ -86,11 +84,9 @@ pub fn compare_variants(
         let jobs: Vec<(u64, usize)> = ((first..seeds.0.end).take(SEEDS_PER_BATCH))
             .flat_map(|seed| (0..variants.len()).map(move |index| (seed, index)))
             .collect();
-        let runs = pool.results(
-            &jobs,
-            || (),
-            |(), &(seed, index)| variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY)),
-        )?;
+        let runs = pool.map(&jobs, |&(seed, index)| {
+            variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))
+        })?;
         for (&(seed, index), run) in jobs.iter().zip(&runs) {
             tallies[index].add(seed, run);
         }
@@ -110,11 +106,7 @@ pub(super) fn assemble(
     CompareReport {
         schema: CompareReport::SCHEMA.to_owned(),
         model: MODEL.to_owned(),
-        seeds: SeedSpan {
-            from: seeds.0.start.to_string(),
-            to: seeds.0.end.to_string(),
-            done: seeds.count(),
-        },
+        seeds: seeds.span(seeds.count()),
         intervals: IntervalMethod::default(),
         scenarios,
         variants: Some(VariantComparison { rows, search }),

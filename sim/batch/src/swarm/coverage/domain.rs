@@ -74,7 +74,7 @@ impl CoverageDomain {
         self.event_kinds().flat_map(move |event_kind| {
             let moments = moments.clone().into_iter();
             let moments = moments.filter(move |(phase, _)| self.can_be(event_kind, *phase));
-            moments.map(move |(phase, in_flight)| CoveragePoint::new(event_kind, phase, in_flight))
+            moments.map(move |(phase, in_flight)| event_kind.point(phase, in_flight))
         })
     }
 

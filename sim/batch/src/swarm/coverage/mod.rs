@@ -13,22 +13,7 @@ pub(crate) use abstract_state::{AbstractServerStates, SceneSequence};
 pub(crate) use domain::CoverageDomain;
 pub(crate) use sink::CoverageSink;
 
-use point::{CoverageEvent, CoveragePhase, InFlightMessageKind, POINTS};
-
-/// The index of a coverage point.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct CoveragePoint(usize);
-
-impl CoveragePoint {
-    #[inline]
-    fn new(
-        event_kind: CoverageEvent,
-        phase: CoveragePhase,
-        in_flight: InFlightMessageKind,
-    ) -> CoveragePoint {
-        CoveragePoint(event_kind.point(phase, in_flight))
-    }
-}
+use point::{CoveragePoint, POINTS};
 
 /// The coverage points and abstract states of one run.
 pub(crate) struct RunCoverage {

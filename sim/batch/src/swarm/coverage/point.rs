@@ -106,6 +106,10 @@ pub(crate) enum CoverageEvent {
     Changed,
 }
 
+/// The index of a coverage point.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct CoveragePoint(pub(super) usize);
+
 const ROLES: [Role; 2] = [Role::Primary, Role::Replica];
 /// The number of gate results, including a pass.
 const GATE_RESULTS: usize = 1 + Gate::COUNT * GateAction::COUNT;
@@ -160,11 +164,15 @@ impl CoverageEvent {
         }
     }
 
-    /// Returns the index of the point for this event, phase and message in flight.
+    /// Returns the point for this event, phase and message in flight.
     #[inline]
-    pub(crate) fn point(self, phase: CoveragePhase, in_flight: InFlightMessageKind) -> usize {
-        (phase as usize * InFlightMessageKind::COUNT + in_flight as usize) * EVENT_KINDS
-            + self.number()
+    pub(crate) fn point(
+        self,
+        phase: CoveragePhase,
+        in_flight: InFlightMessageKind,
+    ) -> CoveragePoint {
+        let state = phase as usize * InFlightMessageKind::COUNT + in_flight as usize;
+        CoveragePoint(state * EVENT_KINDS + self.number())
     }
 }
 
@@ -181,7 +189,7 @@ mod tests {
             for in_flight in InFlightMessageKind::VARIANTS {
                 for event_kind in &all {
                     assert_eq!(
-                        event_kind.point(*phase, *in_flight),
+                        event_kind.point(*phase, *in_flight).0,
                         number,
                         "{event_kind:?}"
                     );

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::point::{CoverageEvent, CoverageMessage, CoveragePhase, GateAction, ReceiverRole};
-use super::{Coverage, CoverageDomain, CoveragePoint};
+use super::{Coverage, CoverageDomain};
 
 /// The coverage of a fault search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -49,8 +49,7 @@ impl Coverage {
                 .phases()
                 .filter(|phase| domain.can_be(event_kind, *phase))
             {
-                let visits =
-                    |in_flight| self.contains(CoveragePoint::new(event_kind, phase, in_flight));
+                let visits = |in_flight| self.contains(event_kind.point(phase, in_flight));
                 *row.entry(phase).or_default() |= in_flight.iter().copied().any(visits);
             }
         }

@@ -12,7 +12,7 @@ use super::abstract_state::AbstractStateTracker;
 use super::point::{
     CommandAccess, CoverageEvent, CoverageMessage, GateAction, InFlightMessageKind, ReceiverRole,
 };
-use super::{Coverage, CoveragePoint, RunCoverage};
+use super::{Coverage, RunCoverage};
 
 pub(crate) struct CoverageSink<'p> {
     plan: &'p Plan,
@@ -44,7 +44,7 @@ impl<'p> CoverageSink<'p> {
 
     #[inline]
     fn visit(&mut self, event_kind: CoverageEvent) {
-        let point = CoveragePoint::new(event_kind, self.servers.phase, self.servers.in_flight);
+        let point = event_kind.point(self.servers.phase, self.servers.in_flight);
         self.points.insert(point);
     }
 

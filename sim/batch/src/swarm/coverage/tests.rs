@@ -7,6 +7,7 @@ use rebound_sim::scenario::parse;
 use rebound_sim::world::ScenarioRunner;
 use strum::VariantArray;
 
+use super::point::{CoverageEvent, CoveragePhase, InFlightMessageKind};
 use super::*;
 
 #[test]
@@ -16,7 +17,7 @@ fn runs_stay_within_the_domain() {
         in_flight.flat_map(move |what| CoverageEvent::all().map(move |seen| (seen, *phase, *what)))
     });
     let names: BTreeMap<CoveragePoint, _> = all
-        .map(|(seen, phase, what)| (CoveragePoint::new(seen, phase, what), (seen, phase, what)))
+        .map(|(seen, phase, what)| (seen.point(phase, what), (seen, phase, what)))
         .collect();
     let mut strangers = BTreeSet::new();
     for seed in 0..300 {
