@@ -72,20 +72,15 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Creates a failure for bad usage or input.
-    pub fn usage(message: impl Into<String>) -> Failure {
-        Failure {
-            exit: Exit::Usage,
-            message: message.into(),
-        }
+    /// Creates a failure that ends the program with `exit`.
+    pub fn new(exit: Exit, message: impl ToString) -> Failure {
+        let message = message.to_string();
+        Failure { exit, message }
     }
 
-    /// Creates a failure for a run that did not reproduce.
-    pub fn nondeterminism(message: impl Into<String>) -> Failure {
-        Failure {
-            exit: Exit::Nondeterminism,
-            message: message.into(),
-        }
+    /// Creates a failure for bad usage or input.
+    pub fn usage(message: impl ToString) -> Failure {
+        Failure::new(Exit::Usage, message)
     }
 }
 
@@ -94,16 +89,13 @@ pub fn check_identical(seed: u64, first: &RunReport, second: &RunReport) -> Resu
     if first == second {
         return Ok(());
     }
-    Err(Failure::nondeterminism(mismatch(
-        seed,
-        &first.trace_hash,
-        &second.trace_hash,
-    )))
+    let message = mismatch(seed, &first.trace_hash, &second.trace_hash);
+    Err(Failure::new(Exit::Nondeterminism, message))
 }
 
 impl From<LiveError> for Failure {
     fn from(error: LiveError) -> Failure {
-        Failure::usage(error.to_string())
+        Failure::usage(error)
     }
 }
 impl From<Error> for Failure {
@@ -114,16 +106,13 @@ impl From<Error> for Failure {
             Error::Panicked { .. } => Exit::Internal,
             Error::Stopped => Exit::Inconclusive,
         };
-        Failure {
-            exit,
-            message: error.to_string(),
-        }
+        Failure::new(exit, error)
     }
 }
 
 impl From<FileError> for Failure {
     fn from(error: FileError) -> Failure {
-        Failure::usage(error.to_string())
+        Failure::usage(error)
     }
 }
 

@@ -62,11 +62,8 @@ impl BaselineArguments {
 
     /// Returns whether a flagged sweep with these findings fails the command.
     pub fn fails(&self, statuses: &[TrackedFinding]) -> bool {
-        let is_new = |finding: &TrackedFinding| {
-            matches!(
-                finding.course,
-                FindingStatus::New | FindingStatus::Regressed
-            )
+        let is_new = |it: &TrackedFinding| {
+            matches!(it.course, FindingStatus::New | FindingStatus::Regressed)
         };
         match self.exit_zero_on_findings {
             None => true,

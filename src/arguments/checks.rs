@@ -1,10 +1,21 @@
-//! The parser for `--check`.
+//! Parsers for options that take a name from a fixed list, such as `--check`.
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use rebound_sim::results::CheckId;
 
 /// Returns a parser that accepts the name of any check.
 pub fn check_parser() -> impl TypedValueParser<Value = CheckId> {
-    PossibleValuesParser::new(CheckId::ALL.map(CheckId::name))
-        .map(|name| CheckId::named(&name).expect("only names of checks are possible"))
+    one_of(CheckId::ALL, |check| check.name().into())
+}
+
+/// Returns a parser that accepts each of `all` by the name that `describe` gives it.
+pub fn one_of<T: Copy + Send + Sync + 'static, const N: usize>(
+    all: [T; N],
+    describe: impl Fn(T) -> PossibleValue,
+) -> impl TypedValueParser<Value = T> {
+    let values = all.map(describe);
+    PossibleValuesParser::new(values.clone()).map(move |name| {
+        let index = values.iter().position(|it| it.get_name() == name);
+        all[index.expect("the name is a possible value")]
+    })
 }

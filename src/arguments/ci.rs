@@ -114,15 +114,11 @@ impl CiArguments {
 
     /// Like [`probe`](Self::probe), with one more option and its file.
     pub fn probe_with(&self, extra: Option<(&'static str, &Path)>) -> Result<(), Failure> {
-        let paths = [&self.junit, &self.sarif, &self.html].into_iter().flatten();
-        for path in paths
-            .map(PathBuf::as_path)
-            .chain(extra.map(|(_, path)| path))
-        {
+        let outputs: Vec<_> = self.outputs().chain(extra).collect();
+        for (_, path) in outputs.iter().filter(|(option, _)| *option != "--summary") {
             files::probe(path)?;
         }
         self.summary.probe()?;
-        let outputs: Vec<_> = self.outputs().chain(extra).collect();
         for (index, (option, path)) in outputs.iter().enumerate() {
             let same = |(_, other): &&(&str, &Path)| files::are_same(other, path);
             if let Some((other, _)) = outputs[..index].iter().find(same) {

@@ -10,6 +10,7 @@ use rebound_sim::scenario::{decode_text, nearest, resembles_scenario, reword_ser
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
+use strum::IntoEnumIterator;
 
 use crate::arguments::session;
 use crate::arguments::stdin;
@@ -176,12 +177,8 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
         None => (schema, None),
     };
-    let kind = ReportDocumentKind::ALL.into_iter().find(|kind| {
-        kind.schema()
-            .rsplit_once('/')
-            .is_some_and(|(known, _)| known == stem)
-    });
-    if let Some(kind) = kind {
+    let is_named = |kind: &ReportDocumentKind| kind.schema().split('/').next() == Some(stem);
+    if let Some(kind) = ReportDocumentKind::iter().find(is_named) {
         if schema == kind.schema() {
             return parse(bytes, kind).map(ReportInput::Document);
         }
@@ -212,7 +209,7 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
         };
         return Err(format!("is {what}, schema {shown:?}: {EXPECTED}{hint}"));
     }
-    let names = ReportDocumentKind::ALL.map(ReportDocumentKind::schema);
+    let names: Vec<_> = ReportDocumentKind::iter().map(|it| it.schema()).collect();
     let near =
         nearest(schema, &names).map_or(String::new(), |near| format!(" (nearest: {near:?})"));
     Err(format!("has schema {shown:?}{near}: {EXPECTED}"))

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::scenario::{
-    self, Plan, SCENARIO_EXTENSIONS, ScenarioError, ScenarioOverride, nearest,
-};
+use itertools::Itertools;
+use rebound_sim::scenario::{self, Plan, SCENARIO_EXTENSIONS, ScenarioError, nearest};
 use rebound_sim::valkey::Behaviour;
 
+use super::overrides::check_modelled;
 use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
@@ -16,16 +16,15 @@ use crate::output::print_message;
 /// The directory that is searched first for a scenario given by its bare name.
 pub const SCENARIO_DIRECTORY: &str = "scenarios";
 
-/// Loads a scenario, and the behaviour to run it under: the one named, or the scenario's own.
+/// Loads a scenario, and the behaviour to run it under: the one given, or the scenario's own.
 ///
 /// # Errors
-/// A message that says what is wrong with the file or the name.
+/// A message that says what is wrong with the file.
 pub fn load(
     scenario: &Path,
-    behaviour: Option<&str>,
+    behaviour: Option<&'static Behaviour>,
     overrides: &OverrideArguments,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
-    let behaviour = behaviour.map(behaviour_named).transpose()?;
     let plan = load_plan(scenario, overrides)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     check_runnable(&plan, behaviour)?;
@@ -51,17 +50,6 @@ pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
     Failure::usage(last.unwrap_or_default())
 }
 
-/// Checks that the model has the setting of each override.
-///
-/// # Errors
-/// A message that names the first one that it lacks.
-pub fn check_modelled(overrides: &[ScenarioOverride]) -> Result<(), Failure> {
-    (overrides
-        .iter()
-        .try_for_each(ScenarioOverride::check_modelled))
-    .map_err(|why| Failure::usage(format!("--set: {why}")))
-}
-
 /// Checks that the model is not asked for a step or a setting that only real servers have.
 ///
 /// # Errors
@@ -69,10 +57,8 @@ pub fn check_modelled(overrides: &[ScenarioOverride]) -> Result<(), Failure> {
 pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), Failure> {
     if let Some(binaries) = behaviour.binaries() {
         let builds = binaries.builds();
-        match (
-            builds.iter().filter(|it| it.node.is_none()).count(),
-            plan.changes_versions(),
-        ) {
+        let defaults = builds.iter().filter(|it| it.node.is_none()).count();
+        match (defaults, plan.changes_versions()) {
             (2.., false) => return Err(Failure::usage(super::servers::SEVERAL_SERVERS)),
             (1, true) => print_message(&format!(
                 "warning: {} restarts with another version, but each process keeps its binary; \
@@ -81,18 +67,12 @@ pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), 
             )),
             _ => {}
         }
-    } else {
-        check_modelled(&plan.overrides)?;
-        (plan.check_shutdown_options(behaviour))
-            .map_err(|why| Failure::usage(format!("{}: {why}", plan.path)))?;
+        return Ok(());
     }
-    match plan.needs_real_servers() {
-        Some(place) if behaviour.binaries().is_none() => Err(Failure::usage(format!(
-            "{}: {place}: the model has no logs, files, wall clock or raw commands; run this scenario with --server PATH",
-            plan.path
-        ))),
-        Some(_) | None => Ok(()),
-    }
+    check_modelled(&plan.overrides)?;
+    let refuse = |why: String| Failure::usage(format!("{}: {why}", plan.path));
+    plan.check_shutdown_options(behaviour).map_err(refuse)?;
+    plan.needs_real_servers().map_or(Ok(()), |place| Err(refuse(format!("{place}: the model has no logs, files, wall clock or raw commands; run this scenario with --server PATH"))))
 }
 
 /// The input that a scenario argument refers to.
@@ -163,14 +143,13 @@ impl ScenarioSource {
     /// # Errors
     /// Also if the file is a session.
     pub fn resolve_scenario(argument: &Path) -> Result<ScenarioSource, Failure> {
-        match ScenarioSource::resolve(argument)? {
-            ScenarioSource::File(file) if session::is_session(&file) => {
-                Err(session::needs_scenario(&file.to_string_lossy(), "this"))
-            }
-            source @ (ScenarioSource::File(_)
-            | ScenarioSource::BuiltIn(_)
-            | ScenarioSource::StandardInput) => Ok(source),
+        let source = ScenarioSource::resolve(argument)?;
+        if let ScenarioSource::File(file) = &source
+            && session::is_session(file)
+        {
+            return Err(session::needs_scenario(&file.to_string_lossy(), "this"));
         }
+        Ok(source)
     }
 
     /// Reads and validates the scenario.
@@ -214,12 +193,10 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
         let entries = Path::new(".").join(directory).read_dir();
         let entries = entries.into_iter().flatten().flatten();
         let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-        let mut stems: Vec<(String, PathBuf)> = names
-            .filter_map(|name| Some((stem_of(&name)?.to_owned(), directory.join(&name))))
-            .collect();
+        let stems =
+            names.filter_map(|name| Some((stem_of(&name)?.to_owned(), directory.join(&name))));
         // Directory order is arbitrary, and ties go to the first candidate.
-        stems.sort_unstable();
-        files.extend(stems);
+        files.extend(stems.sorted());
     }
     let mut candidates: Vec<&str> = files.iter().map(|(stem, _)| stem.as_str()).collect();
     candidates.extend(BuiltInScenario::names());

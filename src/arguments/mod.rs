@@ -15,14 +15,14 @@ pub mod stdin;
 pub mod stored;
 mod window;
 
-pub use checks::check_parser;
+pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{
-    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_modelled, check_runnable, load,
-    load_plan, report_all,
+    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_runnable, load, load_plan,
+    report_all,
 };
-pub use overrides::OverrideArguments;
+pub use overrides::{OverrideArguments, check_modelled};
 pub use run::{BehaviourArgument, RunArguments, SeededRunArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range};
 pub use servers::{ServerArguments, TargetArguments};
-pub use window::WindowArguments;
+pub use window::{WindowArguments, parse_wall_time};

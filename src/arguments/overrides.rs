@@ -15,6 +15,17 @@ pub struct OverrideArguments {
     overrides: Vec<String>,
 }
 
+/// Checks that the model has the setting of each override.
+///
+/// # Errors
+/// A message that names the first one that it lacks.
+pub fn check_modelled(overrides: &[ScenarioOverride]) -> Result<(), Failure> {
+    (overrides
+        .iter()
+        .try_for_each(ScenarioOverride::check_modelled))
+    .map_err(|why| Failure::usage(format!("--set: {why}")))
+}
+
 impl OverrideArguments {
     /// Returns whether `--set` was given.
     pub fn is_given(&self) -> bool {
@@ -30,11 +41,17 @@ impl OverrideArguments {
         parsed.map_err(|why| Failure::usage(format!("--set: {why}")))
     }
 
+    /// Like [`parse`](Self::parse), but also refuses a setting that the model lacks.
+    pub fn parse_modelled(&self) -> Result<Vec<ScenarioOverride>, Failure> {
+        let overrides = self.parse()?;
+        check_modelled(&overrides).map(|()| overrides)
+    }
+
     /// Returns `plan` with the overrides.
     ///
     /// # Errors
     /// If one is malformed or makes the scenario invalid.
     pub fn apply(&self, plan: &Plan) -> Result<Plan, Failure> {
-        (plan.with_overrides(&self.parse()?)).map_err(|error| Failure::usage(error.to_string()))
+        (plan.with_overrides(&self.parse()?)).map_err(Failure::usage)
     }
 }

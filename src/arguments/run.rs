@@ -8,7 +8,7 @@ use rebound_engine::Duration;
 use rebound_sim::results::RecordedChoices;
 use rebound_sim::valkey::Behaviour;
 
-use super::load::{behaviour_named, load};
+use super::load::behaviour_named;
 use super::{OverrideArguments, TargetArguments, session};
 use crate::exit::Failure;
 use crate::output::print_message;
@@ -72,7 +72,7 @@ impl RunArguments {
         }
         let mut target = self.behaviour.clone();
         target.servers.stop_at = self.stop_at;
-        let (plan, behaviour) = load(&self.scenario, target.name()?, &target.overrides)?;
+        let (plan, behaviour) = target.load(&self.scenario)?;
         let mut case = RunSpec::new(plan, behaviour, seed.unwrap_or(RunArguments::DEFAULT_SEED));
         if let Some(path) = &self.schedule {
             case.schedule = Some(read_schedule(path, &case)?);
@@ -88,10 +88,8 @@ impl RunArguments {
             session::reject(&case, &format!("a seed other than {}", case.seed))?;
         }
         if behaviour.is_some_and(|other| other.name != case.behaviour.name) {
-            session::reject(
-                &case,
-                &format!("a behaviour other than {}", case.behaviour.name),
-            )?;
+            let own = case.behaviour.name;
+            session::reject(&case, &format!("a behaviour other than {own}"))?;
         }
         if self.behaviour.overrides.is_given() {
             session::reject(&case, "--set")?;

@@ -69,18 +69,16 @@ impl SeedArguments {
     /// If there are fewer seeds than shards, or a random range is sharded or resumed.
     pub fn resolve(&self) -> Result<(Seeds, Option<Seeds>), Failure> {
         let whole = &self.seeds.seeds;
-        if self.seeds.is_random {
-            let checkpoint = self.resume.as_ref().filter(|path| path.exists());
-            let why = match (&self.shard, checkpoint) {
-                (Some(_), _) => "each shard would pick different seeds".to_owned(),
-                (None, Some(path)) => format!("{} already has a seed range", path.display()),
-                (None, None) => String::new(),
-            };
-            if !why.is_empty() {
-                return Err(Failure::usage(format!(
-                    "--seeds random:N: {why}: expected A..B"
-                )));
-            }
+        let why = match (
+            &self.shard,
+            self.resume.as_ref().filter(|path| path.exists()),
+        ) {
+            (Some(_), _) => Some("each shard would pick different seeds".to_owned()),
+            (None, path) => path.map(|it| format!("{} already has a seed range", it.display())),
+        };
+        if let Some(why) = why.filter(|_| self.seeds.is_random) {
+            let message = format!("--seeds random:N: {why}: expected A..B");
+            return Err(Failure::usage(message));
         }
         match self.shard {
             None => Ok((whole.clone(), None)),

@@ -2,16 +2,18 @@
 
 use std::ffi::OsString;
 use std::io::stdin;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use clap::Args;
+use itertools::{Either, Itertools};
 use rebound_engine::{Duration, Time};
 use rebound_host::{DebuggerBreakpoint, ServerBinarySelection};
+use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
 use super::OverrideArguments;
-use super::load::behaviour_named;
+use super::load::{behaviour_named, load};
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{print_message, print_multiline};
@@ -109,13 +111,8 @@ impl ServerArguments {
         if let Some(probed) = cache.get() {
             return Ok(probed.clone());
         }
-        let overrides: Vec<(String, PathBuf)> =
-            self.servers.iter().filter_map(split_override).collect();
-        let defaults: Vec<&OsString> = self
-            .servers
-            .iter()
-            .filter(|server| split_override(server).is_none())
-            .collect();
+        let (overrides, defaults): (Vec<_>, Vec<_>) = (self.servers.iter())
+            .partition_map(|it| split_override(it).map_or(Either::Right(it), Either::Left));
         if let ([], [(node, _), ..]) = (&defaults[..], &overrides[..]) {
             return Err(Failure::usage(format!(
                 "--server {node}=… names the binary of one node: add --server PATH for the others"
@@ -142,11 +139,7 @@ impl ServerArguments {
                     wait_for_debugger(at, servers)
                 })
             });
-            behaviours.push(
-                selection
-                    .behaviour()
-                    .map_err(|error| Failure::usage(error.to_string()))?,
-            );
+            behaviours.push(selection.behaviour().map_err(Failure::usage)?);
         }
         self.warn_of_other_builds(&behaviours);
         Ok(cache.get_or_init(|| behaviours).clone())
@@ -170,14 +163,17 @@ impl ServerArguments {
         }
     }
 
-    /// Returns the behaviour of the real servers, if `--server` was given.
+    /// Returns the behaviour of the real servers, if `--server` was given, and the `overrides`.
     ///
     /// # Errors
-    /// As [`each`](Self::each), and if there are several.
-    pub fn single(&self) -> Result<Option<&'static Behaviour>, Failure> {
+    /// As [`each`](Self::each), if there are several, or if the model lacks an overridden setting.
+    pub fn single_with(
+        &self,
+        overrides: &OverrideArguments,
+    ) -> Result<(Option<&'static Behaviour>, Vec<ScenarioOverride>), Failure> {
         match self.each()?[..] {
-            [] => Ok(None),
-            [only] => Ok(Some(only)),
+            [] => Ok((None, overrides.parse_modelled()?)),
+            [only] => Ok((Some(only), overrides.parse()?)),
             _ => Err(Failure::usage(SEVERAL_SERVERS)),
         }
     }
@@ -216,11 +212,11 @@ impl TargetArguments {
         }
     }
 
-    /// Like [`find`](Self::find), but returns the behaviour's name.
+    /// Loads `scenario` with the overrides, and the behaviour to run it under.
     ///
     /// # Errors
-    /// As `find`.
-    pub fn name(&self) -> Result<Option<&'static str>, Failure> {
-        Ok(self.find()?.map(|behaviour| behaviour.name))
+    /// As `find`, and if the scenario is invalid or cannot run under the behaviour.
+    pub fn load(&self, scenario: &Path) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
+        load(scenario, self.find()?, &self.overrides)
     }
 }

@@ -1,10 +1,16 @@
-//! `--from` and `--until`, which select the part of a run to show.
+//! Time options: `--from` and `--until`, which select the part of a run to show, and `--max-time`.
 
 use clap::Args;
 use rebound_engine::{Duration, Time};
 use rebound_view::TimeWindow;
 
 use crate::exit::Failure;
+
+/// Parses a span of wall-clock time, such as `10m`.
+pub fn parse_wall_time(text: &str) -> Result<std::time::Duration, String> {
+    let span = Duration::parse(text).map_err(|error| error.to_string())?;
+    Ok(std::time::Duration::from_nanos(span.as_nanos()))
+}
 
 /// A half-open range of virtual time.
 #[derive(Args, Clone, Copy, Default)]

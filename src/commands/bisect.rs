@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use itertools::Itertools;
 use rebound_batch::bisect::{BehaviourRuns, RuleSwapResult, VersionBoundary};
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, shell_word};
 
 use crate::arguments::{
-    BehaviourArgument, JobsArgument, SeedRange, behaviour_named, check_parser, load_plan,
-    parse_seed_range,
+    BehaviourArgument, JobsArgument, SeedRange, check_parser, load_plan, parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
@@ -37,8 +37,7 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let named = arguments.behaviour.behaviour.as_deref();
-    let named = named.map(behaviour_named).transpose()?;
+    let named = arguments.behaviour.find()?;
     let plan = load_plan(&arguments.scenario, &arguments.behaviour.overrides)?;
     let behaviour = named.unwrap_or(plan.behaviour);
     check_modelled(&plan)?;
@@ -125,13 +124,12 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
 }
 
 fn remedy_names(tried: &[&BehaviourRuns]) -> String {
-    let remedy = |tried: &&BehaviourRuns| {
-        let name = tried.behaviour.rsplit('+').next().unwrap_or_default();
-        name.to_owned()
-    };
+    let names = tried
+        .iter()
+        .filter_map(|it| it.behaviour.rsplit('+').next());
     match tried {
         [] => "none".to_owned(),
-        tried => tried.iter().map(remedy).collect::<Vec<_>>().join(", "),
+        _ => names.format(", ").to_string(),
     }
 }
 

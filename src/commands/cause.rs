@@ -1,7 +1,5 @@
 //! `rebound cause`: finds the time at which a finding became inevitable, and the choices behind it.
 
-use std::fmt::Write;
-
 use clap::Args;
 use rebound_batch::CauseReport;
 use rebound_batch::cause::{ChoiceAblation, CurvePoint, DecisiveInterval, differ_significantly};
@@ -11,7 +9,7 @@ use rebound_sim::results::CheckId;
 use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::text::format::{instant, row, wrap};
+use crate::render::text::format::{instant, row, story_lines, wrap};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 
@@ -65,10 +63,10 @@ fn text(report: &CauseReport) -> String {
     for turn in &report.turns {
         text.push_str(&describe_turn(turn, report.futures));
     }
-    text.push_str(&describe_choices(
-        "random choices, each reset to its default",
-        &report.choices,
-    ));
+    if !report.choices.is_empty() {
+        let heading = "random choices, each reset to its default";
+        text.push_str(&describe_choices(heading, &report.choices));
+    }
     if !report.steps.is_empty() {
         text.push_str("\nsteps, each removed in turn\n");
         for step in &report.steps {
@@ -131,34 +129,20 @@ fn describe_turn(turn: &DecisiveInterval, futures: u64) -> String {
         "{when}: {} of {futures} continuations, then {}",
         turn.before, turn.after
     );
-    let mut text = describe_choices(&heading, &turn.choices);
-    if turn.choices.is_empty() {
-        text = format!("\n{heading}\n");
-    }
-    for line in &turn.story {
-        let entry = format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
-        text.push_str(&wrap(&entry, "    "));
-    }
-    text
+    describe_choices(&heading, &turn.choices) + &story_lines(&turn.story, "    ")
 }
 
 /// Lists choices that were reset to their defaults: all needed ones, then a few of the others.
 fn describe_choices(heading: &str, choices: &[ChoiceAblation]) -> String {
     const MAX_UNNEEDED: usize = 3;
-    if choices.is_empty() {
-        return String::new();
-    }
     let (others, decisive): (Vec<_>, Vec<_>) = choices.iter().partition(|choice| choice.survives);
     let mut text = format!("\n{heading}\n");
     for choice in decisive.iter().chain(others.iter().take(MAX_UNNEEDED)) {
         text.push_str(&relevance(&choice.words, choice.survives));
     }
     if others.len() > MAX_UNNEEDED {
-        let _ = writeln!(
-            text,
-            "  and {} more that are not needed",
-            others.len() - MAX_UNNEEDED
-        );
+        let more = others.len() - MAX_UNNEEDED;
+        text += &format!("  and {more} more that are not needed\n");
     }
     text
 }

@@ -59,11 +59,8 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let (plan, behaviour) = load(
-        &arguments.scenario,
-        arguments.behaviour.behaviour.as_deref(),
-        &arguments.behaviour.overrides,
-    )?;
+    let target = &arguments.behaviour;
+    let (plan, behaviour) = load(&arguments.scenario, target.find()?, &target.overrides)?;
     let options = ExploreOptions {
         plan,
         behaviour,
@@ -123,42 +120,27 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         report.behaviour,
         bounds(&report.bounds)
     );
-    let (broken, holding): (Vec<&CheckVerdict>, Vec<&CheckVerdict>) = report
-        .checks
-        .iter()
-        .partition(|check| check.broken.is_some());
+    let holding = report.checks.iter().filter(|check| check.broken.is_none());
+    let holding: Vec<&str> = holding.map(|it| it.check.name()).collect();
     let size = format!(
         "{} states, depth {}",
         grouped(report.states),
         grouped(report.depth)
     );
     if !holding.is_empty() {
-        let sentence = if report.complete {
-            format!(
-                "no interleaving within these bounds violates {}: {size}",
-                join_with_or(&holding)
-            )
+        let result = if report.complete {
+            "no interleaving within these bounds violates"
         } else {
-            format!(
-                "stopped early, without a counterexample for {}: {size}",
-                join_with_or(&holding)
-            )
+            "stopped early, without a counterexample for"
         };
-        text.push_str(&wrap(&sentence, "  "));
+        let checks = join_with_or(&holding);
+        text.push_str(&wrap(&format!("{result} {checks}: {size}"), "  "));
     }
     if let Some(stopped) = report.stopped {
         text.push_str(&wrap(&describe_stop(arguments, stopped), "  "));
     }
-    for explored in &broken {
-        if let Some(counterexample) = &explored.broken {
-            text.push_str(&describe_counterexample(
-                arguments,
-                out,
-                (report, explored.check),
-                counterexample,
-            ));
-        }
-    }
+    let broken = report.checks.iter();
+    text.extend(broken.filter_map(|it| describe_counterexample(arguments, out, report, it)));
     if !out.quiet() && !report.left_out.is_empty() {
         text.push_str(&format!("\n{}\n", out.paint(Style::Bold, "Ignored")));
         for item in &report.left_out {
@@ -187,9 +169,8 @@ fn describe_stop(arguments: &Arguments, stopped: EarlySearchStop) -> String {
 }
 
 /// Formats a list such as `bounce, lost-write or stuck-client`.
-fn join_with_or(checks: &[&CheckVerdict]) -> String {
-    let names: Vec<&str> = checks.iter().map(|check| check.check.name()).collect();
-    match names.as_slice() {
+fn join_with_or(names: &[&str]) -> String {
+    match names {
         [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
         names => names.concat(),
     }
@@ -215,9 +196,10 @@ fn bounds(bounds: &ExplorationBounds) -> String {
 fn describe_counterexample(
     arguments: &Arguments,
     out: &Output,
-    (report, check): (&ExploreReport, CheckId),
-    counterexample: &Counterexample,
-) -> String {
+    report: &ExploreReport,
+    verdict: &CheckVerdict,
+) -> Option<String> {
+    let (check, counterexample) = (verdict.check, verdict.broken.as_ref()?);
     let heading = format!(
         "{} is violated after {}",
         check.name(),
@@ -237,5 +219,5 @@ fn describe_counterexample(
             format!("  rebound run {}\n", shell_path(&path.to_string_lossy()))
         }
     });
-    text
+    Some(text)
 }

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
-use rebound_engine::Duration;
 use rebound_sim::check::RunHistory;
 use rebound_sim::results::{CauseGroup, CheckId, Finding, RunReport, StepReport, Verdict};
 use rebound_sim::scenario::{ExpectedVerdict, shell_path};
@@ -14,8 +14,8 @@ use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    SummaryFigures, affected, chain, figure_rows, grouped, instant, not_judged_row, row,
-    unvalidated_row, verdict, wrapped_row,
+    SummaryFigures, abridged, affected, chain, events, figure_rows, grouped, instant,
+    not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::latency;
 use crate::render::text::summary::warnings;
@@ -167,13 +167,8 @@ const MAX_LINES: usize = 40;
 /// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
 pub fn text(out: &Output, report: &RunReport, context: &RunTextDetails<'_>) -> String {
     let mut layout = ScreenLayout::default();
-    layout.required(format!(
-        "{} under {}, seed {}: {}\n",
-        report.scenario,
-        report.behaviour,
-        report.seed,
-        verdict(out, report.verdict)
-    ));
+    let verdict = verdict(out, report.verdict);
+    layout.required(format!("{}: {verdict}\n", run_title(report)));
     if !out.quiet() {
         add_body(&mut layout, out, report, context);
     } else if report.verdict == Verdict::Inconclusive {
@@ -266,19 +261,12 @@ fn add_causes(layout: &mut ScreenLayout, out: &Output, report: &RunReport) {
         format!("{} ({})", finding.check.name(), finding.cause)
     };
     if !others.is_empty() {
-        let names: Vec<String> = others.iter().map(name).collect();
-        layout.optional(
-            0,
-            paragraph(&format!("Also found: {}.", names.join(", ")), ""),
-        );
+        let names = others.iter().map(name).join(", ");
+        layout.optional(0, paragraph(&format!("Also found: {names}."), ""));
     }
-    let mut checks = vec![main.findings[0].check];
-    for group in others {
-        let finding = group.worst_first()[0];
-        if !checks.contains(&finding.check) {
-            checks.push(finding.check);
-            layout.optional(5, explain(out, finding));
-        }
+    let worst = causes.iter().map(|group| group.worst_first()[0]);
+    for finding in worst.unique_by(|it| it.check.name()).skip(1) {
+        layout.optional(5, explain(out, finding));
     }
 }
 
@@ -297,16 +285,8 @@ fn truncate(explanation: &str) -> String {
 
 /// Returns the figures that only `--verbose` prints.
 fn details(report: &RunReport) -> String {
-    let events = format!(
-        "{} in {} of virtual time",
-        grouped(report.events),
-        Duration(report.virtual_ns)
-    );
-    let mut text = row("events", &events);
-    text += &row(
-        "connections",
-        &format!("{} opened", grouped(report.connections_opened)),
-    );
+    let opened = format!("{} opened", grouped(report.connections_opened));
+    let mut text = row("events", &events(report)) + &row("connections", &opened);
     for step in &report.steps {
         let outcome = step.reason.as_deref().unwrap_or("took effect");
         text += &wrapped_row(
@@ -323,12 +303,11 @@ fn unused_choices_row(choices: &[String]) -> String {
     if choices.is_empty() {
         return String::new();
     }
-    let more = match choices.len().saturating_sub(MAX_NAMED) {
-        0 => String::new(),
-        more => format!(" and {} more", grouped(more as u64)),
-    };
-    let named = choices[..choices.len().min(MAX_NAMED)].join(", ");
-    let what = format!("never used: {named}{more}; they come from another scenario or version");
+    let named = abridged(
+        &choices[..choices.len().min(MAX_NAMED)],
+        choices.len() as u64,
+    );
+    let what = format!("never used: {named}; they come from another scenario or version");
     wrapped_row("choices", &what)
 }
 

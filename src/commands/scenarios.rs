@@ -150,9 +150,7 @@ fn find(name: &str) -> Result<BuiltInScenario, Failure> {
 fn list() -> Result<ScenarioList, Failure> {
     let mut scenarios = Vec::new();
     for scenario in BuiltInScenario::all() {
-        let plan = scenario
-            .load()
-            .map_err(|error| Failure::usage(error.to_string()))?;
+        let plan = scenario.load().map_err(Failure::usage)?;
         let description = plan.written["description"].as_str().unwrap_or_default();
         scenarios.push(ScenarioEntry {
             name: scenario.name,

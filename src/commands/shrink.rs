@@ -1,22 +1,21 @@
 //! `rebound shrink`: minimises a run while preserving its finding.
 
 use std::path::PathBuf;
-use std::time;
+use std::time::Duration;
 
 use clap::Args;
 use rebound_batch::shrink::RunSize;
 use rebound_batch::{ShrinkOptions, ShrinkReport, files};
-use rebound_engine::Duration;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
+use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wall_time, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::text::format::server_options;
-use crate::render::text::format::{count, grouped, instant, row, wrap};
+use crate::render::text::format::{count, grouped, row};
+use crate::render::text::format::{server_options, story_lines};
 
 /// Arguments of `rebound shrink`.
 #[derive(Args)]
@@ -32,7 +31,7 @@ pub struct Arguments {
     #[command(flatten)]
     jobs: JobsArgument,
     /// Stop after this much wall time, such as 30s, with the smallest run so far
-    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<Duration>,
 }
 
@@ -46,7 +45,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         case,
         check: arguments.check,
         threads: arguments.jobs.threads(),
-        max_time: (arguments.max_time).map(|span| time::Duration::from_nanos(span.as_nanos())),
+        max_time: arguments.max_time,
     };
     let report = progress::shrink(&options, out)?;
     if let Some(path) = &arguments.out {
@@ -86,10 +85,7 @@ fn text(
         text.push_str(&row("after", &size(&report.after)));
         text.push_str(&row("tried", &count(report.trials, "run")));
         text.push('\n');
-        for line in &report.story {
-            let told = format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
-            text.push_str(&wrap(&told, "  "));
-        }
+        text.push_str(&story_lines(&report.story, "  "));
         text.push('\n');
     }
     match &arguments.out {

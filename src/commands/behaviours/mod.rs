@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::iter::{once, repeat_n};
 
 use clap::Args;
+use itertools::Itertools;
 use rebound_sim::valkey::{BEHAVIOURS, Behaviour, Gate, Remedies, Remedy};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -168,15 +169,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// Returns all gates, in the order of the first behaviour that has the most.
 fn gate_rows(behaviours: &[&Behaviour]) -> Vec<Gate> {
     let longest = behaviours.iter().rev().max_by_key(|b| b.gates.len());
-    let mut rows = longest.map_or(Vec::new(), |behaviour| behaviour.gates.to_vec());
-    for behaviour in behaviours {
-        for gate in behaviour.gates {
-            if !rows.contains(gate) {
-                rows.push(*gate);
-            }
-        }
-    }
-    rows
+    let all = longest.into_iter().chain(behaviours);
+    all.flat_map(|it| it.gates)
+        .copied()
+        .unique_by(|gate| gate.name())
+        .collect()
 }
 
 fn table(out: &Output, behaviours: &[&Behaviour]) -> String {

@@ -10,9 +10,7 @@ use rebound_batch::CheckOptions;
 use rebound_batch::check::regression_file;
 
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{
-    JobsArgument, OverrideArguments, ServerArguments, check_modelled, report_all,
-};
+use crate::arguments::{JobsArgument, OverrideArguments, ServerArguments, report_all};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
@@ -71,10 +69,7 @@ fn check_and_print(
         threads: arguments.jobs.threads(),
         bless: arguments.bless,
     };
-    let (servers, overrides) = (arguments.servers.single()?, arguments.overrides.parse()?);
-    if servers.is_none() {
-        check_modelled(&overrides)?;
-    }
+    let (servers, overrides) = arguments.servers.single_with(&arguments.overrides)?;
     let checks = match progress::check(&options, servers, &overrides, out) {
         Ok(checks) => checks,
         Err(error) => {
@@ -98,13 +93,9 @@ fn check_and_print(
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(&report, |out| text::text(out, &report, arguments.passed))?;
     if report.items.is_empty() {
-        let nothing = Failure {
-            exit: Exit::NothingRan,
-            message: format!(
-                "nothing to check: no scenario in {} has an expectation",
-                arguments.scenarios.display()
-            ),
-        };
+        let folder = arguments.scenarios.display();
+        let message = format!("nothing to check: no scenario in {folder} has an expectation");
+        let nothing = Failure::new(Exit::NothingRan, message);
         print_message(&nothing.message);
         ci_report.record_failure(&nothing);
         return Ok(nothing.exit);

@@ -6,12 +6,14 @@ mod text;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::TypedValueParser;
+use itertools::Itertools;
 use rebound_batch::files;
 use rebound_history::{History, ObjectKind, ParseOptions};
 
 pub use self::report::HistoriesReport;
 use self::report::{HistoryReport, HistoryVerdict};
+use crate::arguments::one_of;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::render::text::format::count;
@@ -31,12 +33,7 @@ pub struct Arguments {
 }
 
 fn object_parser() -> impl TypedValueParser<Value = ObjectKind> {
-    let names = PossibleValuesParser::new(ObjectKind::ALL.map(ObjectKind::name));
-    names.try_map(|name| {
-        let named = |object: &ObjectKind| object.name() == name;
-        let found = ObjectKind::ALL.into_iter().find(named);
-        found.ok_or("no such object")
-    })
+    one_of(ObjectKind::ALL, |object| object.name().into())
 }
 
 /// Checks each history. All files are parsed first, so that an invalid one fails early.
@@ -45,19 +42,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         object: arguments.model,
         initial: arguments.initial.clone(),
     };
-    let histories: Vec<(&Path, History)> = arguments
-        .files
-        .iter()
-        .map(|path| Ok((path.as_path(), read(path, &reading)?)))
-        .collect::<Result<_, Failure>>()?;
+    let histories = arguments.files.iter().map(|path| read(path, &reading));
+    let histories: Vec<History> = histories.try_collect()?;
     let title = count(histories.len() as u64, "history file");
-    let reports = out.with_spinner(&title, || {
-        let judged = histories.iter();
-        let judged = judged.map(|(path, history)| {
-            HistoryReport::new(path, history, arguments.model.is_none(), &reading)
-        });
-        judged.collect()
-    });
+    let judged = (arguments.files.iter().zip(&histories))
+        .map(|(path, history)| HistoryReport::new(path, history, &reading));
+    let reports = out.with_spinner(&title, || judged.collect());
     let report = HistoriesReport::new(reports);
     out.report(&report, |out| text::text(out, &report))?;
     Ok(exit(&report))

@@ -122,12 +122,7 @@ impl HistoriesReport {
 
 impl HistoryReport {
     /// Checks `history`.
-    pub fn new(
-        path: &Path,
-        history: &History,
-        guessed: bool,
-        reading: &ParseOptions,
-    ) -> HistoryReport {
+    pub fn new(path: &Path, history: &History, reading: &ParseOptions) -> HistoryReport {
         let (verdict, misfits, why) = match history.judge() {
             // Such a history is trivially linearizable, which says nothing about the system.
             LinearizabilityResult::Linearizable if history.counts.ok == 0 => {
@@ -147,7 +142,7 @@ impl HistoryReport {
             file: path.display().to_string(),
             verdict,
             model: history.object.name().to_owned(),
-            guessed,
+            guessed: reading.object.is_none(),
             initial: reading.initial.clone(),
             operations: OperationCounts {
                 total: (counts.ok + counts.failed + counts.unknown) as u64,

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
+use itertools::Itertools;
 use rebound_batch::compare::{
     CompareOutcome, CompareReport, Metric, ScenarioComparison, check_behaviours,
 };
@@ -151,7 +152,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
     if arguments.changes_scenario() || arguments.side_by_side {
         let chosen = names.iter().map(|name| behaviour_named(name.trim()));
-        let chosen = chosen.collect::<Result<Vec<_>, Failure>>()?;
+        let chosen: Vec<_> = chosen.try_collect()?;
         let (report, warnings) = variants::run(arguments, &chosen, out)?;
         return arguments.finish(report, &warnings, out);
     }
@@ -214,19 +215,15 @@ fn warnings_of(
     versions: SimulatedVersions<'_>,
     scenario: &ScenarioComparison,
 ) -> Vec<String> {
-    let mut all = warnings::of_scenario(plan, versions);
-    for column in &scenario.behaviours {
+    let of_results = scenario.behaviours.iter().flat_map(|column| {
         let writes = WriteCounts {
             lost: rows::sum(column, Metric::LostWrites),
             duplicated: rows::sum(column, Metric::DuplicateWrites),
         };
-        for warning in warnings::of_result(plan, &column.groups, &writes) {
-            if !all.contains(&warning) {
-                all.push(warning);
-            }
-        }
-    }
-    all
+        warnings::of_result(plan, &column.groups, &writes)
+    });
+    let of_scenario = warnings::of_scenario(plan, versions).into_iter();
+    of_scenario.chain(of_results).unique().collect()
 }
 
 impl TableArgument {
@@ -276,9 +273,14 @@ impl TableArgument {
 }
 
 /// Looks up the named behaviours and checks that they can be compared.
-pub fn behaviours(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> {
-    let behaviours = names.iter().map(|name| behaviour_named(name.trim()));
-    let behaviours = behaviours.collect::<Result<Vec<_>, Failure>>()?;
+pub fn behaviours(
+    names: impl IntoIterator<Item: AsRef<str>>,
+) -> Result<Vec<&'static Behaviour>, Failure> {
+    let find = |name: &str| behaviour_named(name.trim());
+    let behaviours: Vec<_> = names
+        .into_iter()
+        .map(|it| find(it.as_ref()))
+        .try_collect()?;
     check_behaviours(&behaviours)?;
     Ok(behaviours)
 }
@@ -291,9 +293,9 @@ pub fn plans(
 ) -> Result<Vec<Arc<Plan>>, Failure> {
     let plans = scenarios.iter().map(|path| {
         let plan = load_plan(path, overrides)?;
-        behaviours
-            .iter()
-            .try_for_each(|behaviour| check_runnable(&plan, behaviour))?;
+        for behaviour in behaviours {
+            check_runnable(&plan, behaviour)?;
+        }
         Ok(plan)
     });
     plans.collect()

@@ -2,6 +2,7 @@
 
 use std::iter::{once, repeat_n};
 
+use itertools::Itertools;
 use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
 use rebound_sim::results::SeedList;
 
@@ -28,10 +29,6 @@ fn method(report: &CompareReport) -> String {
 /// The top left cell of the table of checks.
 const FLAGGED_BY: &str = "runs flagged by";
 
-fn seeds(report: &CompareReport) -> String {
-    format!("{}..{}", report.seeds.from, report.seeds.to)
-}
-
 fn names(scenario: &ScenarioComparison) -> Vec<&str> {
     let columns = scenario.behaviours.iter();
     columns.map(|column| column.behaviour.as_str()).collect()
@@ -39,51 +36,47 @@ fn names(scenario: &ScenarioComparison) -> Vec<&str> {
 
 /// Returns the text for a terminal. `warnings` has a list for each scenario, or is empty.
 pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) -> String {
-    let mut text = String::new();
-    for (index, scenario) in report.scenarios.iter().enumerate() {
-        if !text.is_empty() {
-            text.push('\n');
-        }
-        let title = format!("{}, seeds {}", scenario.scenario, seeds(report));
-        let warnings = warnings.get(index).map_or(&[][..], Vec::as_slice);
-        text.push_str(&overview::text(out, &title, scenario, warnings));
-        if !out.verbose() {
-            continue;
-        }
-        text.push('\n');
-        let names = names(scenario);
-        text.push_str(&text_table(out, "", &names, &figures(scenario)));
-        let flagged_by = flagged_by(scenario);
-        if !flagged_by.is_empty() {
-            text.push('\n');
-            text.push_str(&text_table(out, FLAGGED_BY, &names, &flagged_by));
-        }
-        let differences = differences(scenario);
-        if let Some((first, others)) = names.split_first()
-            && !differences.is_empty()
-        {
-            text.push('\n');
-            let title = format!("Difference from {first}");
-            text.push_str(&out.paint(Style::Bold, &title));
-            text.push('\n');
-            for (index, other) in others.iter().enumerate() {
-                text.push('\n');
-                let rows: Vec<ComparisonRow> = differences
-                    .iter()
-                    .map(|row| ComparisonRow {
-                        label: row.label.clone(),
-                        cells: vec![row.cells[index].clone()],
-                        values: Vec::new(),
-                    })
-                    .collect();
-                text.push_str(&text_table(out, other, &[], &rows));
+    let texts = report
+        .scenarios
+        .iter()
+        .enumerate()
+        .map(|(index, scenario)| {
+            let title = format!("{}, seeds {}", scenario.scenario, report.seeds);
+            let warnings = warnings.get(index).map_or(&[][..], Vec::as_slice);
+            let mut parts = vec![overview::text(out, &title, scenario, warnings)];
+            if out.verbose() {
+                parts.extend(details(out, report, scenario));
             }
-            text.push('\n');
-            text.push_str(&out.paint(Style::Faint, wrap(&method(report), "").trim_end()));
-            text.push('\n');
-        }
+            parts.join("\n")
+        });
+    texts.format("\n").to_string()
+}
+
+/// Returns the paragraphs that only `--verbose` prints.
+fn details(out: &Output, report: &CompareReport, scenario: &ScenarioComparison) -> Vec<String> {
+    let names = names(scenario);
+    let mut parts = vec![text_table(out, "", &names, &figures(scenario))];
+    let flagged_by = flagged_by(scenario);
+    if !flagged_by.is_empty() {
+        parts.push(text_table(out, FLAGGED_BY, &names, &flagged_by));
     }
-    text
+    let differences = differences(scenario);
+    if let Some((first, others)) = names.split_first()
+        && !differences.is_empty()
+    {
+        parts.push(out.paint(Style::Bold, &format!("Difference from {first}")) + "\n");
+        for (index, other) in others.iter().enumerate() {
+            let row = |row: &ComparisonRow| ComparisonRow {
+                label: row.label.clone(),
+                cells: vec![row.cells[index].clone()],
+                values: Vec::new(),
+            };
+            let rows: Vec<ComparisonRow> = differences.iter().map(row).collect();
+            parts.push(text_table(out, other, &[], &rows));
+        }
+        parts.push(out.paint(Style::Faint, wrap(&method(report), "").trim_end()) + "\n");
+    }
+    parts
 }
 
 /// Returns one line of verdicts for each scenario and behaviour, for `--quiet`.
@@ -96,7 +89,7 @@ pub fn verdicts(report: &CompareReport) -> String {
                 "{} under {}, seeds {}: {} clean, {} flagged ({}{}), {} inconclusive\n",
                 scenario.scenario,
                 column.behaviour,
-                seeds(report),
+                report.seeds,
                 grouped(verdicts.clean),
                 grouped(verdicts.flagged),
                 share(verdicts.flagged, verdicts.total()),
@@ -111,16 +104,14 @@ pub fn verdicts(report: &CompareReport) -> String {
 /// Returns a suffix such as `: seeds 1, 4, 7, …`, or an empty string.
 fn first_seeds(seeds: &SeedList) -> String {
     const SHOWN: usize = 3;
-    let first = &seeds.first[..seeds.first.len().min(SHOWN)];
+    let first = seeds.first.iter().take(SHOWN).join(", ");
     if first.is_empty() {
-        return String::new();
-    }
-    let more = if seeds.count > SHOWN as u64 {
-        ", …"
+        first
+    } else if seeds.count > SHOWN as u64 {
+        format!(": seeds {first}, …")
     } else {
-        ""
-    };
-    format!(": seeds {}{more}", first.join(", "))
+        format!(": seeds {first}")
+    }
 }
 
 /// Renders `rows` under the header `corner` and `names`, split to fit the terminal.
@@ -140,45 +131,28 @@ pub(super) fn text_table(
 }
 
 pub fn markdown(report: &CompareReport) -> String {
-    let mut text = String::new();
+    let mut parts = Vec::new();
     for scenario in &report.scenarios {
-        if !text.is_empty() {
-            text.push('\n');
-        }
-        let names = names(scenario);
-        text.push_str(&format!(
-            "## {}, seeds {}\n\n",
-            escape(&scenario.scenario),
-            seeds(report)
-        ));
-        for (behaviour, sentence) in sentences(scenario) {
-            text.push_str(&format!(
-                "- **{}**: {}\n",
-                escape(behaviour),
-                escape(&sentence)
-            ));
-        }
+        let (title, names) = (escape(&scenario.scenario), names(scenario));
+        parts.push(format!("## {title}, seeds {}\n", report.seeds));
+        let item =
+            |(name, text): (&str, String)| format!("- **{}**: {}\n", escape(name), escape(&text));
+        parts.push(sentences(scenario).into_iter().map(item).collect());
         let flagged_by = flagged_by(scenario);
         if !flagged_by.is_empty() {
-            text.push('\n');
-            text.push_str(&markdown_table(FLAGGED_BY, &names, &flagged_by));
+            parts.push(markdown_table(FLAGGED_BY, &names, &flagged_by));
         }
-        text.push('\n');
-        text.push_str(&markdown_table("", &names, &figures(scenario)));
+        parts.push(markdown_table("", &names, &figures(scenario)));
         let differences = differences(scenario);
         if let Some((first, others)) = names.split_first()
             && !differences.is_empty()
         {
-            text.push('\n');
-            text.push_str(&markdown_table(
-                &format!("against {first}"),
-                others,
-                &differences,
-            ));
-            text.push_str(&format!("\n{}\n", method(report)));
+            let corner = format!("against {first}");
+            parts.push(markdown_table(&corner, others, &differences));
+            parts.push(method(report) + "\n");
         }
     }
-    text
+    parts.join("\n")
 }
 
 pub(super) fn markdown_table(corner: &str, names: &[&str], rows: &[ComparisonRow]) -> String {

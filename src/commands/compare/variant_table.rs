@@ -1,5 +1,6 @@
 //! The text of a comparison of scenarios: for a terminal, in Markdown and as CSV.
 
+use itertools::Itertools;
 use rebound_batch::compare::{CompareReport, VariantComparison};
 
 use super::table::{csv_field, markdown_table, text_table};
@@ -45,13 +46,12 @@ pub fn terminal(
             text.extend(lines.iter().map(|line| format!("    {line}\n")));
         }
     }
-    let mut all = caveats(report, variants);
-    for warning in warnings.iter().flatten() {
-        if !all.contains(warning) {
-            all.push(warning.clone());
-        }
-    }
-    text.extend((all.iter()).map(|warning| format!("\n{}", warnings::text(out, warning))));
+    let caveats = caveats(report, variants);
+    let warnings = warnings.iter().flatten().unique();
+    let all = caveats
+        .iter()
+        .chain(warnings.filter(|it| !caveats.contains(it)));
+    text.extend(all.map(|warning| format!("\n{}", warnings::text(out, warning))));
     text
 }
 

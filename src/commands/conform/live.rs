@@ -2,13 +2,11 @@
 //! compares each run with the model.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use indicatif::ProgressBar;
-use rebound_batch::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder};
+use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_conform::live::{ServerBinary, plan_for_seed, verdict};
 use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ModelRunEnvelope, check_live_support};
@@ -24,7 +22,7 @@ use super::list::UnsupportedPart;
 use super::random::{self, RandomScenarioTrial};
 use super::repeated::RepeatCollector;
 use super::report::{ConformResults, ConformRun};
-use super::scenarios::{load_live, with_overrides};
+use super::scenarios::load_selected;
 use super::trial::{LagFreeLiveRun, LiveScenarioTrial};
 use crate::exit::Failure;
 use crate::output::Output;
@@ -54,11 +52,7 @@ pub fn run(
     binaries: &[ServerBinary],
     out: &Output,
 ) -> Result<ConformResults, Failure> {
-    let plans = match arguments.random {
-        Some(_) => Vec::new(),
-        None => load_live(&arguments.scenarios, &arguments.folder)?,
-    };
-    let plans = with_overrides(&plans, &arguments.overrides)?;
+    let plans = load_selected(arguments)?;
     for plan in &plans {
         check_supported(plan, arguments.seed)?;
     }
@@ -125,38 +119,15 @@ fn run_all<I: Sync>(
     work: impl Fn(&I) -> Result<ConformRun, Failure> + Sync,
 ) -> (Vec<ConformRun>, Option<Failure>) {
     let bar = out.progress(items.len() as u64, "{bar:24} {pos}/{len} runs  {msg}");
-    let mut driven = RunCollector {
-        runs: Vec::new(),
-        bar: &bar,
+    let mut runs = BTreeMap::new();
+    let mut collect = |index: usize, run: ConformRun| {
+        runs.insert(index, run);
+        bar.inc(1);
     };
-    let outcome = Pool::new(usize::from(jobs), ResultOrder::AsDone).run(
-        items,
-        || (),
-        |(), item, _| JobOutcome::from(work(item)),
-        &mut driven,
-    );
+    let pool = Pool::new(usize::from(jobs), ResultOrder::AsDone);
+    let outcome = pool.run(items, || (), |(), item, _| work(item).into(), &mut collect);
     bar.finish_and_clear();
-    let mut runs = driven.runs;
-    runs.sort_by_key(|(index, _)| *index);
-    let runs = runs.into_iter().map(|(_, run)| run).collect();
-    (runs, outcome.err())
-}
-
-/// The finished runs, each with the index of its job.
-struct RunCollector<'a> {
-    runs: Vec<(usize, ConformRun)>,
-    bar: &'a ProgressBar,
-}
-
-impl JobResultCollector<ConformRun> for RunCollector<'_> {
-    fn done(&mut self, index: usize, run: ConformRun) {
-        self.runs.push((index, run));
-        self.bar.inc(1);
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        ControlFlow::Continue(())
-    }
+    (runs.into_values().collect(), outcome.err())
 }
 
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -222,29 +193,19 @@ impl LiveJob<'_> {
             Some(folder) => Some(save_recording(folder, self, &run.lines)?),
             None => None,
         };
+        let not_judged = CheckId::ALL.into_iter().filter_map(|check| {
+            Some(UnsupportedPart {
+                place: check.name().to_owned(),
+                why: check_live_support(check).err()?.to_owned(),
+            })
+        });
         Ok(ConformRun {
-            source: self.binary.path.display().to_string(),
-            agreement,
             thrown_away,
-            not_judged: CheckId::ALL
-                .into_iter()
-                .filter_map(|check| {
-                    Some(UnsupportedPart {
-                        place: check.name().to_owned(),
-                        why: check_live_support(check).err()?.to_owned(),
-                    })
-                })
-                .collect(),
-            left_out: self
-                .left_out
-                .iter()
-                .cloned()
-                .map(UnsupportedPart::from)
-                .collect(),
+            not_judged: not_judged.collect(),
+            left_out: self.left_out.iter().cloned().map(Into::into).collect(),
             findings,
             recording,
-            random: None,
-            distributions: None,
+            ..ConformRun::new(&self.binary.path, agreement)
         })
     }
 }
@@ -262,14 +223,11 @@ fn save_recording(
         item.n
     );
     let path: PathBuf = folder.join(name);
-    let mut text = String::new();
-    for line in lines {
-        let line = serde_json::to_string(line);
-        text.push_str(
-            &line.map_err(|error| Failure::usage(format!("cannot write a recording: {error}")))?,
-        );
-        text.push('\n');
-    }
+    let lines = lines
+        .iter()
+        .map(|line| Ok(serde_json::to_string(line)? + "\n"));
+    let text: serde_json::Result<String> = lines.collect();
+    let text = text.map_err(|why| Failure::usage(format!("cannot write a recording: {why}")))?;
     files::write(&path, text.as_bytes())?;
     Ok(path.display().to_string())
 }

@@ -90,9 +90,8 @@ pub fn save_all(seeds: &Seeds, folder: &Path) -> Result<(), Failure> {
 
 /// Parses a generated scenario.
 pub fn plan(scenario: &Value, seed: u64) -> Result<Arc<Plan>, Failure> {
-    parse(&scenario.to_string(), &name(seed))
-        .map(Arc::new)
-        .map_err(|error| Failure::usage(error.to_string()))
+    let plan = parse(&scenario.to_string(), &name(seed));
+    plan.map(Arc::new).map_err(Failure::usage)
 }
 
 impl RandomScenarioTrial<'_> {

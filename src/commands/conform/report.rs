@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use itertools::Itertools;
 use rebound_conform::ModelAgreement;
 use rebound_conform::live::verdict::{FindingVerdict, LiveVerdict};
 use rebound_conform::virtual_time::DistributionComparison;
@@ -159,11 +160,8 @@ impl ConformReport {
             }
         }
         text.push_str(&self.lists(out));
-        text.push_str(&format!(
-            "{} agree, {} differ\n",
-            grouped(self.agree),
-            grouped(self.differ)
-        ));
+        let (agree, differ) = (grouped(self.agree), grouped(self.differ));
+        text += &format!("{agree} agree, {differ} differ\n");
         let randoms = self.runs.iter().filter_map(|run| run.random.as_ref());
         let once = randoms.filter(|random| !random.once.is_empty()).count();
         if once > 0 {
@@ -197,13 +195,12 @@ impl ConformReport {
             text.push_str(&format!("{word}  {place}: {why}\n"));
         }
         for kind in &self.kinds {
-            let seeds: Vec<String> = kind.seeds.iter().map(u64::to_string).collect();
             text.push_str(&format!(
                 "kind  {} against {}, {}: --random seeds {}\n",
                 kind.label,
                 kind.behaviour,
                 kind.kind,
-                seeds.join(", ")
+                kind.seeds.iter().join(", ")
             ));
         }
         let same_model = |one: &DefectDetection, other: &DefectDetection| {
@@ -279,15 +276,8 @@ impl ConformRun {
             ));
         }
         if !self.not_judged.is_empty() {
-            let names: Vec<&str> = self
-                .not_judged
-                .iter()
-                .map(|step| step.place.as_str())
-                .collect();
-            text.push_str(&format!(
-                "  not judged from outside: {}\n",
-                names.join(", ")
-            ));
+            let names = self.not_judged.iter().map(|it| &it.place).join(", ");
+            text += &format!("  not judged from outside: {names}\n");
         }
         if let Some(recording) = &self.recording {
             text.push_str(&format!("  recording     {}\n", escape(recording)));

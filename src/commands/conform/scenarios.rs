@@ -6,7 +6,8 @@ use std::sync::Arc;
 use rebound_batch::check::scenario_files;
 use rebound_sim::scenario::Plan;
 
-use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, check_modelled, load_plan};
+use super::Arguments;
+use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, load_plan};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 
@@ -16,10 +17,7 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
     let files = if !named.is_empty() {
         named.to_vec()
     } else if folder == Path::new(SCENARIO_DIRECTORY) && !folder.exists() {
-        BuiltInScenario::names()
-            .into_iter()
-            .map(PathBuf::from)
-            .collect()
+        BuiltInScenario::all().map(|it| it.name.into()).collect()
     } else {
         scenario_files(folder)?
     };
@@ -29,21 +27,15 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
         .collect()
 }
 
-/// Like [`load_all`], but takes only scenarios with `"live": true` from the folder.
-pub fn load_live(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
-    let mut plans = load_all(named, folder)?;
-    if named.is_empty() {
-        plans.retain(|plan| plan.live);
+/// Loads the scenarios to compare, with `--set` applied. Of a folder it takes only those with
+/// `"live": true`, unless `--all` is given. `--random` has none.
+pub fn load_selected(arguments: &Arguments) -> Result<Vec<Arc<Plan>>, Failure> {
+    if arguments.random.is_some() {
+        return Ok(Vec::new());
     }
-    Ok(plans)
-}
-
-/// Applies `--set`, whose settings the model must have, to each plan.
-pub fn with_overrides(
-    plans: &[Arc<Plan>],
-    overrides: &OverrideArguments,
-) -> Result<Vec<Arc<Plan>>, Failure> {
-    check_modelled(&overrides.parse()?)?;
-    let changed = plans.iter().map(|plan| Ok(overrides.apply(plan)?.into()));
-    changed.collect()
+    let mut plans = load_all(&arguments.scenarios, &arguments.folder)?;
+    plans.retain(|plan| plan.live || arguments.all || !arguments.scenarios.is_empty());
+    arguments.overrides.parse_modelled()?;
+    let apply = |plan: &Arc<Plan>| arguments.overrides.apply(plan).map(Arc::new);
+    plans.iter().map(apply).collect()
 }

@@ -38,7 +38,8 @@ pub fn group(
     Ok(json!({"name": "app", "count": count, "policy": preset_for(library, mode)?}))
 }
 
-fn mode_of(preset: &ClientLibraryPreset) -> DeploymentMode {
+/// Returns the kind of deployment that a preset connects to.
+pub fn mode_of(preset: &ClientLibraryPreset) -> DeploymentMode {
     let policy = preset.policy();
     if policy.cluster.is_some() {
         DeploymentMode::Cluster

@@ -3,6 +3,7 @@
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{MONITORED, no_such, quoted};
 
+use super::clients::mode_of;
 use super::cluster_nodes::ClusterNodesEntry;
 use super::directive::InputLineError;
 use super::info::{InfoOutput, member};
@@ -124,10 +125,7 @@ impl Deployment {
             ));
         }
         let client = arguments.client.as_deref().and_then(preset);
-        let of_client = client.map(|it| it.policy()).and_then(|policy| {
-            let sentinel = policy.sentinel.map(|_| DeploymentMode::Sentinel);
-            sentinel.or(policy.cluster.map(|_| DeploymentMode::Cluster))
-        });
+        let of_client = (client.map(mode_of)).filter(|mode| *mode != DeploymentMode::Standalone);
         if let Some(mode) = shown.or(arguments.mode).or(of_client) {
             return Ok(mode);
         }

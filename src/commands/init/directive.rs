@@ -1,5 +1,7 @@
 //! The syntax of `valkey.conf` and `sentinel.conf`.
 
+use super::report::{SettingReport, SettingTreatment};
+
 /// A line of an input, with its number from 1.
 pub type InputLine<'t> = (usize, &'t str);
 
@@ -45,6 +47,19 @@ impl ConfigDirective {
     /// Returns the arguments, joined by spaces.
     pub fn value(&self) -> String {
         self.arguments.join(" ")
+    }
+
+    /// Returns the report that gives the directive this treatment, for this reason.
+    pub fn report(
+        &self,
+        (treatment, reason): (SettingTreatment, Option<&'static str>),
+    ) -> SettingReport {
+        SettingReport {
+            line: self.line,
+            name: self.name.clone(),
+            treatment,
+            reason,
+        }
     }
 
     /// Returns an error that names the directive. The server reads no comment after a value.

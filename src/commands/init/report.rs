@@ -1,5 +1,6 @@
 //! The report of `rebound init`: the treatment of each setting, and the assumptions.
 
+use itertools::Itertools;
 use rebound_sim::scenario::{escape, shell_path};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -176,16 +177,15 @@ impl InitInputReport {
         if out.quiet() && !matches!(treatment, Unsupported | Unknown) {
             return String::new();
         }
-        let mut seen = std::collections::BTreeSet::new();
-        let mut settings: Vec<&SettingReport> = self.settings.iter().collect();
-        settings.retain(|it| it.treatment == treatment && seen.insert(&it.name));
+        let settings = self.settings.iter().filter(|it| it.treatment == treatment);
+        let settings = settings.unique_by(|it| &it.name);
         let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);
         if treatment == Unsupported {
             let reason =
-                |it: &&SettingReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
-            return settings.iter().map(reason).collect();
+                |it: &SettingReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
+            return settings.map(reason).collect();
         }
-        let names: Vec<&str> = settings.iter().map(|it| &*it.name).collect();
+        let names: Vec<&str> = settings.map(|it| &*it.name).collect();
         let is_short = matches!(treatment, Default | Irrelevant) && !out.verbose();
         match names.split_at_checked(SHORT_LIST) {
             Some((shown, rest)) if is_short && rest.len() > 1 => row(&format!(

@@ -106,27 +106,23 @@ impl MonitoredService {
             arguments: arguments.to_vec(),
         };
         let name = format!("sentinel {word}");
-        let (treatment, reason) = match catalog::classify(&name, &directive.value()) {
-            (SettingTreatment::Unknown, _) if !is_simulated(&word) => {
-                (SettingTreatment::Unknown, None)
-            }
-            _ if !is_ours => (SettingTreatment::OtherService, None),
-            (SettingTreatment::Unknown, _) => {
-                self.set(word, &directive)?;
-                (SettingTreatment::Simulated, None)
-            }
-            (SettingTreatment::RealServers, _) => {
-                self.server_config.insert(name, directive.value().into());
-                (SettingTreatment::RealServers, None)
-            }
-            other => other,
-        };
-        Ok(SettingReport {
-            line: directive.line,
-            name: directive.name,
-            treatment,
-            reason,
-        })
+        Ok(
+            directive.report(match catalog::classify(&name, &directive.value()) {
+                (SettingTreatment::Unknown, _) if !is_simulated(&word) => {
+                    (SettingTreatment::Unknown, None)
+                }
+                _ if !is_ours => (SettingTreatment::OtherService, None),
+                (SettingTreatment::Unknown, _) => {
+                    self.set(word, &directive)?;
+                    (SettingTreatment::Simulated, None)
+                }
+                (SettingTreatment::RealServers, _) => {
+                    self.server_config.insert(name, directive.value().into());
+                    (SettingTreatment::RealServers, None)
+                }
+                other => other,
+            }),
+        )
     }
 
     fn set(&mut self, word: String, directive: &ConfigDirective) -> Result<(), InputLineError> {
@@ -172,15 +168,9 @@ fn is_simulated(word: &str) -> bool {
 /// Classifies a setting of the Sentinel's own process, which holds no data.
 fn process_setting(directive: &ConfigDirective) -> SettingReport {
     let name = setting_name(&directive.name);
-    let (treatment, reason) = match catalog::classify(&name, &directive.value()) {
+    directive.report(match catalog::classify(&name, &directive.value()) {
         unsupported @ (SettingTreatment::Unsupported, _) => unsupported,
         _ if catalog::is_known(&name) => (SettingTreatment::Irrelevant, None),
         unknown => unknown,
-    };
-    SettingReport {
-        line: directive.line,
-        name: directive.name.clone(),
-        treatment,
-        reason,
-    }
+    })
 }

@@ -94,7 +94,7 @@ impl ImportedSettings {
     fn apply(&mut self, directive: &ConfigDirective) -> Result<SettingReport, InputLineError> {
         let name = setting_name(&directive.name);
         let value = directive.value();
-        let (treatment, reason) = if TOPOLOGY.contains(&&*name) {
+        let treatment = if TOPOLOGY.contains(&&*name) {
             self.set_topology(name, directive)?;
             (SettingTreatment::Simulated, None)
         } else if catalog::is_modelled(&name) {
@@ -111,12 +111,7 @@ impl ImportedSettings {
             }
             (treatment, reason)
         };
-        Ok(SettingReport {
-            line: directive.line,
-            name: directive.name.clone(),
-            treatment,
-            reason,
-        })
+        Ok(directive.report(treatment))
     }
 
     fn set_topology(

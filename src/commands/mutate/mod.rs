@@ -40,14 +40,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         _ => arguments.broken.clone(),
     };
     let overrides = &arguments.behaviour.overrides;
-    crate::arguments::check_modelled(&overrides.parse()?)?;
+    overrides.parse_modelled()?;
     let options = MutateOptions {
         plans: plans(&arguments.scenarios, overrides, &[])?,
         behaviour: arguments.behaviour.find()?,
-        seeds: arguments
-            .seeds
-            .as_ref()
-            .map_or(usual, |range| range.seeds.clone()),
+        seeds: arguments.seeds.clone().map_or(usual, |range| range.seeds),
         defects,
         threads: arguments.jobs.threads(),
     };

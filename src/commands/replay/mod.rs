@@ -7,14 +7,15 @@ pub use lines::story_line;
 
 use std::iter::Peekable;
 
-use clap::{ArgGroup, Args, ValueEnum};
+use clap::builder::{PossibleValue, TypedValueParser};
+use clap::{ArgGroup, Args};
 use rebound_batch::verify::RunSpec;
 
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::Record;
 use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
-use crate::arguments::{SeededRunArguments, WindowArguments};
+use crate::arguments::{SeededRunArguments, WindowArguments, one_of};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure, check_identical};
 use crate::output::{Output, OutputFormat};
@@ -36,8 +37,8 @@ pub struct Arguments {
     #[command(flatten)]
     window: WindowArguments,
     /// Print only this kind of event; can be repeated
-    #[arg(long, value_name = "KIND", value_delimiter = ',')]
-    kind: Vec<EventKindArgument>,
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = kind_parser())]
+    kind: Vec<StoryKind>,
     /// Print at most N lines, or rows of a diagram
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
@@ -65,46 +66,23 @@ pub struct Arguments {
     ascii: bool,
 }
 
-/// The values of `--kind`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-enum EventKindArgument {
-    /// Roles, links, failover states
-    Node,
-    /// Messages of replication handshakes and hand-overs
-    Handshake,
-    /// The operator's commands
-    Operator,
-    /// Faults
-    Fault,
-    /// Commands of applications, redirects, and outcomes
-    Command,
-    /// A server's decision to pass, redirect, postpone or reject a command
-    Gate,
-    /// Connections
-    Connection,
-    /// All other messages
-    Message,
-    /// The turning points, with --cause
-    Cause,
-    /// The logs of real servers
-    Log,
-}
-
-impl From<EventKindArgument> for StoryKind {
-    fn from(kind: EventKindArgument) -> StoryKind {
-        match kind {
-            EventKindArgument::Node => StoryKind::Node,
-            EventKindArgument::Handshake => StoryKind::Handshake,
-            EventKindArgument::Operator => StoryKind::Operator,
-            EventKindArgument::Fault => StoryKind::Fault,
-            EventKindArgument::Command => StoryKind::Command,
-            EventKindArgument::Gate => StoryKind::Gate,
-            EventKindArgument::Connection => StoryKind::Connection,
-            EventKindArgument::Message => StoryKind::Message,
-            EventKindArgument::Cause => StoryKind::Cause,
-            EventKindArgument::Log => StoryKind::Log,
-        }
-    }
+/// Returns a parser for the values of `--kind`, with the help for each.
+fn kind_parser() -> impl TypedValueParser<Value = StoryKind> {
+    let help = |kind| match kind {
+        StoryKind::Node => "Roles, links, failover states",
+        StoryKind::Handshake => "Messages of replication handshakes and hand-overs",
+        StoryKind::Operator => "The operator's commands",
+        StoryKind::Fault => "Faults",
+        StoryKind::Command => "Commands of applications, redirects, and outcomes",
+        StoryKind::Gate => "A server's decision to pass, redirect, postpone or reject a command",
+        StoryKind::Connection => "Connections",
+        StoryKind::Message => "All other messages",
+        StoryKind::Cause => "The turning points, with --cause",
+        StoryKind::Log => "The logs of real servers",
+    };
+    one_of(StoryKind::ALL, move |kind| {
+        PossibleValue::new(kind.name()).help(help(kind))
+    })
 }
 
 /// Prints the run's story.
@@ -219,7 +197,7 @@ fn filter(arguments: &Arguments, case: &RunSpec) -> Result<StoryFilter, Failure>
     };
     filter.nodes = (!nodes.is_empty()).then_some(nodes);
     if !arguments.kind.is_empty() {
-        filter.kinds = arguments.kind.iter().map(|kind| (*kind).into()).collect();
+        filter.kinds.clone_from(&arguments.kind);
     }
     (filter.from, filter.until) = arguments.window.times()?;
     Ok(filter)

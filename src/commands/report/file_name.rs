@@ -1,6 +1,8 @@
 //! Default file names for HTML reports. A name includes the scenario, behaviour and seeds, so that
 //! different reports do not overwrite each other.
 
+use itertools::Itertools;
+
 use crate::render::report::ReportDocument;
 
 /// The length limit, excluding the extension.
@@ -14,8 +16,7 @@ pub fn default_stem(document: &ReportDocument) -> String {
             format!("{}-{}-seed-{}", run.scenario, run.behaviour, run.seed)
         }
         ReportDocument::SideBySide(beside) => {
-            let runs = beside.runs.iter().map(|run| run.report.behaviour.as_str());
-            let runs: Vec<&str> = runs.collect();
+            let mut runs = beside.runs.iter().map(|run| &run.report.behaviour);
             let of = &beside.runs[0].report;
             format!("{}-{}-seed-{}", of.scenario, runs.join("-"), of.seed)
         }
@@ -40,17 +41,11 @@ pub fn default_stem(document: &ReportDocument) -> String {
 
 /// Makes `name` a portable, single path component. Scenario names come from untrusted files.
 fn sanitize(name: &str) -> String {
-    let sanitize: String = name
-        .chars()
-        .take(MAX_CHARS)
-        .map(|c| match c {
-            c if c.is_ascii_alphanumeric() || "._+-".contains(c) => c,
-            _ => '-',
-        })
-        .collect();
-    match sanitize.trim_start_matches(['.', '-']) {
+    let is_unsafe = |c: char| !c.is_ascii_alphanumeric() && !"._+-".contains(c);
+    let name: String = name.chars().take(MAX_CHARS).collect();
+    match name.replace(is_unsafe, "-").trim_start_matches(['.', '-']) {
         "" => "report".to_owned(),
-        sanitize => sanitize.to_owned(),
+        name => name.to_owned(),
     }
 }
 

@@ -131,8 +131,5 @@ fn read_head(path: &Path) -> String {
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path);
     let read = file.and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut bytes));
-    match read {
-        Ok(_) => String::from_utf8_lossy(&bytes).into_owned(),
-        Err(_) => String::new(),
-    }
+    read.map_or(String::new(), |_| String::from_utf8_lossy(&bytes).into())
 }

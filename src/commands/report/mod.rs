@@ -262,15 +262,9 @@ fn add_diagram(
         let window = arguments.window.window()?;
         let named = arguments.scenario.as_deref();
         let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
-        let drawn = out.with_spinner(&title, || {
-            redraw::redraw(
-                run.report,
-                path,
-                named,
-                &arguments.behaviour.overrides,
-                window,
-            )
-        })?;
+        let overrides = &arguments.behaviour.overrides;
+        let redraw = || redraw::redraw(run.report, path, named, overrides, window);
+        let drawn = out.with_spinner(&title, redraw)?;
         return Ok(ReportDocument::Run(Box::new(drawn)));
     }
     match arguments.diagram_option() {

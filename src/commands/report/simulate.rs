@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use rebound_batch::compare::CompareOutcome;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{CheckOptions, CompareOptions, Seeds, SweepOptions};
-use rebound_sim::results::Verdict;
 
 use super::{Arguments, first_given};
 use crate::arguments::{RunArguments, SeedRange, load};
@@ -14,7 +13,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::render::report::ReportDocument;
-use crate::render::report::run::{RunPageData, SideBySideRuns, capture};
+use crate::render::report::run::{RunPageData, SideBySideRuns, capture_verified};
 
 /// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
 pub fn run(
@@ -52,11 +51,7 @@ fn sweep_document(
     seeds: Seeds,
     out: &Output,
 ) -> Result<ReportDocument, Failure> {
-    let (plan, behaviour) = load(
-        scenario,
-        arguments.behaviour.name()?,
-        &arguments.behaviour.overrides,
-    )?;
+    let (plan, behaviour) = arguments.behaviour.load(scenario)?;
     let options = SweepOptions {
         behaviour,
         threads: arguments.jobs.threads(),
@@ -73,13 +68,10 @@ fn comparison_document(
     seeds: Seeds,
     out: &Output,
 ) -> Result<ReportDocument, Failure> {
-    let behaviours = match (&arguments.behaviours, arguments.behaviour.name()?) {
+    let behaviours = match (&arguments.behaviours, arguments.behaviour.find()?) {
         (Some(names), _) => compare::behaviours(names)?,
-        (None, Some(name)) => compare::behaviours(&[name.to_owned()])?,
-        (None, None) => {
-            let names = compare::DEFAULT_BEHAVIOURS.split(',').map(str::to_owned);
-            compare::behaviours(&names.collect::<Vec<_>>())?
-        }
+        (None, Some(behaviour)) => vec![behaviour],
+        (None, None) => compare::behaviours(compare::DEFAULT_BEHAVIOURS.split(','))?,
     };
     let plans = compare::plans(scenarios, &arguments.behaviour.overrides, &behaviours)?;
     let options = CompareOptions {
@@ -88,10 +80,10 @@ fn comparison_document(
     };
     match progress::compare(&options, out)?.outcome {
         CompareOutcome::Done(report) => Ok(ReportDocument::Compare(report)),
-        CompareOutcome::Stopped { .. } => Err(Failure {
-            exit: Exit::Inconclusive,
-            message: "the comparison was stopped: no page was written".to_owned(),
-        }),
+        CompareOutcome::Stopped { .. } => Err(Failure::new(
+            Exit::Inconclusive,
+            "the comparison was stopped: no page was written",
+        )),
     }
 }
 
@@ -135,21 +127,15 @@ pub fn check(
         ..CheckOptions::new(folder)
     };
     let target = &arguments.behaviour;
-    let (servers, overrides) = (target.servers.single()?, target.overrides.parse()?);
-    if servers.is_none() {
-        crate::arguments::check_modelled(&overrides)?;
-    }
+    let (servers, overrides) = target.servers.single_with(&target.overrides)?;
     let checks =
         progress::check(&options, servers, &overrides, out).map_err(|error| error.error)?;
     let report = checks.report;
     if report.items.is_empty() {
-        return Err(Failure {
-            exit: Exit::NothingRan,
-            message: format!(
-                "nothing to check or to index: {shown} has no pages, and no scenario with an \
-                 expectation"
-            ),
-        });
+        let message = format!(
+            "nothing to check or to index: {shown} has no pages, and no scenario with an expectation"
+        );
+        return Err(Failure::new(Exit::NothingRan, message));
     }
     Ok(ReportDocument::Check(Box::new(report)))
 }
@@ -176,11 +162,8 @@ fn side_by_side_document(
         .into_iter()
         .map(|behaviour| RunSpec::new(plan.clone(), behaviour, seed));
     let cases: Vec<RunSpec> = cases.collect();
-    out.with_spinner(&cases[0].title(), || {
-        Ok(ReportDocument::SideBySide(Box::new(SideBySideRuns::new(
-            &cases, window,
-        )?)))
-    })
+    let runs = out.with_spinner(&cases[0].title(), || SideBySideRuns::new(&cases, window))?;
+    Ok(ReportDocument::SideBySide(Box::new(runs)))
 }
 
 /// Runs one seed. A flagged run is repeated first, to verify that it reproduces.
@@ -198,14 +181,6 @@ fn run_document(
     let case = run.case(arguments.seed)?;
     let window = arguments.window.window()?;
     let cause = arguments.cause.then(|| cause::of(&case, out)).transpose()?;
-    out.with_spinner(&case.title(), || {
-        let drawn = RunPageData {
-            cause,
-            ..capture(&case, window)?
-        };
-        if drawn.report.verdict == Verdict::Flagged {
-            case.reproduce(&drawn.report)?;
-        }
-        Ok(ReportDocument::Run(Box::new(drawn)))
-    })
+    let run = out.with_spinner(&case.title(), || capture_verified(&case, window))?;
+    Ok(ReportDocument::Run(Box::new(RunPageData { cause, ..run })))
 }

@@ -26,7 +26,7 @@ use signal_hook::flag;
 
 use self::program::ChildProgram;
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{RunArguments, TargetArguments, load, session};
+use crate::arguments::{RunArguments, TargetArguments, session};
 use crate::commands::replay;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -103,21 +103,15 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.probe_with(record)?;
     let mut ci_report = CiReport::new("rebound serve", &arguments.scenario);
     let outcome = serve(arguments, out).and_then(|(served, program_failure)| {
-        match (
-            report_session(arguments, served, &mut ci_report, out),
-            program_failure,
-        ) {
-            (judged, None) => judged,
-            (Ok(exit @ Exit::Flagged), Some(program_failure)) => Err(Failure {
-                exit,
-                ..program_failure
-            }),
-            (Ok(_), Some(program_failure)) => Err(program_failure),
-            (Err(failure), Some(program_failure)) => Err(Failure {
-                message: format!("{}; {}", failure.message, program_failure.message),
-                ..failure
-            }),
-        }
+        let judged = report_session(arguments, served, &mut ci_report, out);
+        let Some(Failure { exit, message }) = program_failure else {
+            return judged;
+        };
+        Err(match judged {
+            Ok(Exit::Flagged) => Failure::new(Exit::Flagged, message),
+            Ok(_) => Failure::new(exit, message),
+            Err(first) => Failure::new(first.exit, format!("{}; {message}", first.message)),
+        })
     });
     arguments.formats.finish(ci_report, outcome, out)
 }
@@ -140,11 +134,7 @@ fn serve(
     out: &mut Output,
 ) -> Result<(ServeOutcome, Option<Failure>), Failure> {
     let is_stopped = stop_requests()?;
-    let (plan, behaviour) = load(
-        &arguments.scenario,
-        arguments.behaviour.name()?,
-        &arguments.behaviour.overrides,
-    )?;
+    let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
     if (arguments.record.as_ref()).is_some_and(|path| files::are_same(path, plan.path.as_ref())) {
         return Err(Failure::usage(
             "--record names the scenario: expected another file",
@@ -158,8 +148,8 @@ fn serve(
         max_connections: arguments.max_connections.into(),
         stays: !arguments.program.is_empty(),
     };
-    let failed = |error: std::io::Error| Failure::usage(error.to_string());
-    let server = LiveServer::bind(setting.map_err(Failure::usage)?, options).map_err(failed)?;
+    let setting = setting.map_err(Failure::usage)?;
+    let server = LiveServer::bind(setting, options).map_err(Failure::usage)?;
     let (addresses, is_narrating) = (server.addresses(), !out.quiet() && !out.json_wanted());
     if arguments.program.is_empty() && out.json_wanted() {
         out.json_line(&addresses)?;
@@ -185,17 +175,14 @@ fn serve(
             *printed = out.text(&text).and_then(|()| out.flush());
         }
     };
-    let served = server.serve(&mut poll_end, &print_line).map_err(failed)?;
+    let served = (server.serve(&mut poll_end, &print_line)).map_err(Failure::usage)?;
     printing.into_inner().1?;
     let program_failure = match status {
-        Some(status) => (!status.success()).then(|| Failure {
-            exit: Exit::Flagged,
-            message: format!("the program failed ({status})"),
-        }),
-        None => (program.is_some() && !is_stopped()).then(|| Failure {
-            exit: Exit::Inconclusive,
-            message: "the program was still running when the session ended, and was killed"
-                .to_owned(),
+        Some(status) => (!status.success())
+            .then(|| Failure::new(Exit::Flagged, format!("the program failed ({status})"))),
+        None => (program.is_some() && !is_stopped()).then(|| {
+            let message = "the program was still running when the session ended, and was killed";
+            Failure::new(Exit::Inconclusive, message)
         }),
     };
     Ok((served, program_failure))
@@ -214,19 +201,16 @@ fn report_session(
     });
     let file = record.map_or(NO_FILE.into(), |path| path.to_string_lossy());
     let (case, wire) = session::to_case(served.session, &file).ok_or_else(|| {
-        Failure::nondeterminism(
-            "the servers gave different replies when the session was run again. This is a bug in Rebound.",
-        )
+        let message = "the servers gave different replies when the session was run again. This is a bug in Rebound.";
+Failure::new(Exit::Nondeterminism, message)
     })?;
     let run = case.run(&mut NoTrace)?;
     if run.commands.issued == 0 {
         let unknown = counts(&wire.unknown_commands);
-        return Err(Failure {
-            exit: Exit::NothingRan,
-            message: format!(
-                "nothing to judge: no client read, wrote or subscribed (unknown commands: {unknown})"
-            ),
-        });
+        let message = format!(
+            "nothing to judge: no client read, wrote or subscribed (unknown commands: {unknown})"
+        );
+        return Err(Failure::new(Exit::NothingRan, message));
     }
     case.reproduce(&run)?;
     cases::add(ci_report, &case, &run);

@@ -1,5 +1,6 @@
 //! The CI cases of a sweep: one for each check, and one for the verdict.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_sim::results::CheckId;
@@ -48,9 +49,7 @@ fn figures(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
         ("verdicts", verdicts(report)),
     ]);
     figures.extend(SummaryFigures::of_sweep(report).named());
-    if let Some(worst) = worst(report) {
-        figures.push(("worst", worst));
-    }
+    figures.extend(worst(report).map(|worst| ("worst", worst)));
     if let Some(notice) = model_notice(&report.model) {
         figures.push(("model", format!("this result {notice}")));
     }
@@ -61,9 +60,7 @@ fn figures(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
 
 impl FinishedSweep<'_> {
     fn check_case(&self, check: CheckId) -> CiCase {
-        let of = |counts: &std::collections::BTreeMap<String, u64>| {
-            counts.get(check.name()).copied().unwrap_or(0)
-        };
+        let of = |counts: &BTreeMap<String, u64>| counts.get(check.name()).copied().unwrap_or(0);
         let findings = of(&self.report.findings);
         let first = self.report.finding_first.get(check.name());
         let first = first.and_then(|seed| seed.parse().ok());
@@ -131,10 +128,8 @@ impl FinishedSweep<'_> {
     }
 
     fn pending_case(&self) -> CiCase {
-        let (place, seeds) = (
-            SourceLocation::of(self.path()),
-            format!("seeds {}", self.seeds),
-        );
+        let place = SourceLocation::of(self.path());
+        let seeds = format!("seeds {}", self.seeds);
         CiCase::pending(CiCaseSubject::Verdict, place, self.behaviour.name, seeds)
     }
 }

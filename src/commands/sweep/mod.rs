@@ -11,17 +11,19 @@ pub use timing::TimedSweepReport;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time;
+use std::time::Duration;
 
 use clap::Args;
 use rebound_batch::SweepOptions;
-use rebound_engine::Duration;
-use rebound_sim::scenario::Plan;
+use rebound_batch::check::FileLocation;
+use rebound_sim::scenario::{Plan, ScenarioError};
 use rebound_sim::valkey::Behaviour;
 
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{JobsArgument, ScenarioSource, SeedArguments, TargetArguments};
+use crate::arguments::{
+    JobsArgument, ScenarioSource, SeedArguments, TargetArguments, parse_wall_time, report_all,
+};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
@@ -49,7 +51,7 @@ pub struct Arguments {
     #[arg(long, conflicts_with = "swarm")]
     timing: bool,
     /// Stop after this much wall time, such as 10m, as if interrupted
-    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<Duration>,
     #[command(flatten)]
     since: BaselineArguments,
@@ -87,9 +89,7 @@ fn sweep_and_print(
         resume: arguments.seeds.resume.clone(),
         verify: arguments.verify,
         detail: arguments.detail,
-        max_time: arguments
-            .max_time
-            .map(|span| time::Duration::from_nanos(span.as_nanos())),
+        max_time: arguments.max_time,
     };
     let result = progress::sweep(&options, out)?;
     let finished = FinishedSweep {
@@ -114,18 +114,11 @@ fn load(
         ci_report.cases.push(case);
         message
     };
-    let source = ScenarioSource::resolve_scenario(&arguments.scenario).map_err(|failure| {
-        Failure::usage(broken(
-            SourceLocation::of(&arguments.scenario),
-            failure.message,
-        ))
-    })?;
-    let plan = source.load().map_err(|errors| {
-        let errors = errors.iter();
-        crate::arguments::report_all(
-            errors.map(|it| broken(SourceLocation::of_error(it), it.to_string())),
-        )
-    })?;
+    let file = SourceLocation::of(&arguments.scenario);
+    let source = ScenarioSource::resolve_scenario(&arguments.scenario)
+        .map_err(|failure| Failure::usage(broken(file, failure.message)))?;
+    let locate = |it: ScenarioError| broken((&FileLocation::of_error(&it)).into(), it.to_string());
+    let plan = (source.load()).map_err(|errors| report_all(errors.into_iter().map(locate)))?;
     let plan = arguments.behaviour.overrides.apply(&plan)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     crate::arguments::check_runnable(&plan, behaviour)?;

@@ -1,9 +1,9 @@
 //! `rebound sweep --swarm`: a coverage-guided search that injects faults and operator commands.
 
 use std::path::{Path, PathBuf};
-use std::time;
 
 use clap::Args;
+use itertools::Itertools;
 use rebound_batch::swarm::{
     CoverageReport, FaultSearchStrategy, SwarmFinding, SwarmReport, TriggerSet,
 };
@@ -13,7 +13,6 @@ use rebound_sim::scenario::{scenario_arguments, shell_path};
 use super::Arguments;
 use super::finished::FinishedSweep;
 use super::text::summary;
-use crate::arguments::load;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
@@ -40,12 +39,7 @@ pub struct SwarmArguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
-    let behaviour = arguments.behaviour.name()?;
-    let (plan, behaviour) = load(
-        &arguments.scenario,
-        behaviour,
-        &arguments.behaviour.overrides,
-    )?;
+    let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
     let earlier = arguments.since.load(&plan.name)?;
     let swarm = &arguments.swarm;
     if let Some(folder) = &swarm.keep {
@@ -60,9 +54,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         guide: FaultSearchStrategy::Coverage,
         until_covered: swarm.until_covered,
         threads: arguments.jobs.threads(),
-        max_time: arguments
-            .max_time
-            .map(|span| time::Duration::from_nanos(span.as_nanos())),
+        max_time: arguments.max_time,
     };
     let result = progress::swarm(&options, out)?;
     let report = &result.report;
@@ -203,14 +195,10 @@ fn finds(finds: &[SwarmFinding], arguments: &Arguments, finished: &FinishedSweep
 /// Lists a finding's triggers: every injection that suffices alone, and a few combinations.
 fn describe_triggers(ways: &[TriggerSet]) -> String {
     let single = ways.iter().filter(|way| way.needs.len() <= 1).count();
-    let shown: Vec<String> = ways
-        .iter()
-        .take(single.max(3))
-        .map(TriggerSet::name)
-        .collect();
-    let more = match ways.len() - shown.len() {
-        0 => String::new(),
-        more => format!(" ({})", count(more as u64, "more way")),
-    };
-    format!("needs {}{more}", shown.join(" or "))
+    let shown = single.max(3).min(ways.len());
+    let names = ways[..shown].iter().map(TriggerSet::name).join(" or ");
+    match ways.len() - shown {
+        0 => format!("needs {names}"),
+        more => format!("needs {names} ({})", count(more as u64, "more way")),
+    }
 }

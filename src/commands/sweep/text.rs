@@ -16,7 +16,7 @@ use super::finished::FinishedSweep;
 use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    SummaryFigures, count, figure_rows, grouped, not_judged_row, rate, row, seed_list, share,
+    SummaryFigures, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
     unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
@@ -292,7 +292,8 @@ fn seed_row(label: &str, seeds: &SeedList) -> String {
     if seeds.count == 0 {
         return String::new();
     }
-    wrapped_row(label, &format!("seeds {}", seed_list(seeds)))
+    let listed = abridged(&seeds.first, seeds.count);
+    wrapped_row(label, &format!("seeds {listed}"))
 }
 
 /// Returns the seed to show as an example: the one with the longest chain if it is known to be

@@ -142,10 +142,9 @@ impl ExplanationStepPicker<'_> {
     /// Returns the finding as a step, since a command that is served at once has no other line.
     fn found(&self) -> PickedExplanationStep {
         let client = self.finding.client.as_deref();
+        let origin = client.map_or("checks".to_owned(), |name| json_path::host(self.plan, name));
         PickedExplanationStep {
-            origin: Some(
-                client.map_or("checks".to_owned(), |name| json_path::host(self.plan, name)),
-            ),
+            origin: Some(origin),
             ..PickedExplanationStep::from(StoryLine {
                 at_ns: self.finding.at_ns,
                 kind: StoryKind::Command,

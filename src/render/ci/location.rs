@@ -3,7 +3,7 @@
 use std::path::{Component, Path};
 
 use rebound_batch::check::FileLocation;
-use rebound_sim::scenario::{ScenarioError, escape};
+use rebound_sim::scenario::escape;
 
 /// A file, with an optional position in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,14 +20,6 @@ impl SourceLocation {
         SourceLocation {
             file: repository_path(file.as_ref()),
             position: None,
-        }
-    }
-
-    /// Returns the location of a scenario error.
-    pub fn of_error(error: &ScenarioError) -> SourceLocation {
-        SourceLocation {
-            position: error.position,
-            ..SourceLocation::of(&error.file)
         }
     }
 
@@ -87,12 +79,7 @@ fn normalize(path: &Path) -> std::path::PathBuf {
 }
 
 fn with_slashes(path: &Path) -> String {
-    let text = path.to_string_lossy();
-    if std::path::MAIN_SEPARATOR == '/' {
-        text.into_owned()
-    } else {
-        text.replace(std::path::MAIN_SEPARATOR, "/")
-    }
+    (path.to_string_lossy()).replace(std::path::MAIN_SEPARATOR, "/")
 }
 
 #[cfg(test)]

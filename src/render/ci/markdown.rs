@@ -1,5 +1,6 @@
 //! Markdown fragments that are safe for arbitrary text.
 
+use itertools::Itertools;
 use rebound_sim::scenario::{self, truncate};
 
 const MAX_CELL_CHARS: usize = 500;
@@ -29,8 +30,7 @@ pub fn escape(text: &str) -> String {
 
 /// Returns a code block whose fence is longer than any run of backticks in `lines`.
 pub fn code_block(lines: &[String]) -> String {
-    let lines: Vec<_> = lines.iter().map(|line| scenario::escape(line)).collect();
-    let text = lines.join("\n");
+    let text = lines.iter().map(|line| scenario::escape(line)).join("\n");
     let mut fence = "```".to_owned();
     while text.contains(&fence) {
         fence.push('`');

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use itertools::Itertools;
 use rebound_batch::baseline::FindingStatus;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
@@ -57,14 +58,9 @@ impl CiReport {
 
     /// Returns the cases of each scenario, in the order in which the scenarios first appear.
     pub fn by_scenario(&self) -> Vec<(&str, Vec<&CiCase>)> {
-        let mut groups: Vec<(&str, Vec<&CiCase>)> = Vec::new();
-        for case in &self.cases {
-            match groups.iter_mut().find(|(name, _)| *name == case.scenario) {
-                Some((_, cases)) => cases.push(case),
-                None => groups.push((&case.scenario, vec![case])),
-            }
-        }
-        groups
+        let mut groups = self.cases.iter().into_group_map_by(|case| &*case.scenario);
+        let names = self.cases.iter().map(|case| &*case.scenario);
+        names.filter_map(|name| groups.remove_entry(name)).collect()
     }
 
     /// Returns the passing cases that had a finding in an earlier report.
@@ -79,18 +75,9 @@ impl CiReport {
     /// # Errors
     /// If the model panics.
     pub fn explain_problems(&mut self) -> Result<(), Failure> {
-        let is_explainable = |case: &&mut CiCase| {
-            matches!(
-                case.status,
-                CiCaseStatus::Failed | CiCaseStatus::Inconclusive
-            )
-        };
-        for case in self
-            .cases
-            .iter_mut()
-            .filter(is_explainable)
-            .take(CiReport::MAX_EXPLAINED)
-        {
+        let explainable = [CiCaseStatus::Failed, CiCaseStatus::Inconclusive];
+        let cases = (self.cases.iter_mut()).filter(|case| explainable.contains(&case.status));
+        for case in cases.take(CiReport::MAX_EXPLAINED) {
             let Some(reproducer) = &case.reproducer else {
                 continue;
             };
@@ -107,11 +94,8 @@ impl CiReport {
     pub fn record_failure(&mut self, failure: &Failure) {
         let is_broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
         if !self.cases.iter().any(is_broken) {
-            self.cases.push(CiCase::broken(
-                CiCaseSubject::Command,
-                self.default_location.clone(),
-                failure.message.clone(),
-            ));
+            let (place, why) = (self.default_location.clone(), failure.message.clone());
+            (self.cases).push(CiCase::broken(CiCaseSubject::Command, place, why));
         }
     }
 }
@@ -362,7 +346,7 @@ mod tests {
 
     #[test]
     fn a_failure_is_recorded_once() {
-        let failure = Failure::nondeterminism("seed 5 gave two traces");
+        let failure = Failure::new(crate::exit::Exit::Nondeterminism, "seed 5 gave two traces");
         let mut ci_report = CiReport::new("rebound sweep", "a.json");
         ci_report.record_failure(&failure);
         ci_report.record_failure(&failure);

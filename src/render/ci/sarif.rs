@@ -29,8 +29,9 @@ pub struct SarifLog {
 #[serde(rename_all = "camelCase")]
 struct SarifRun {
     tool: Tool,
-    automation_details: Automation,
-    invocations: [SarifInvocation; 1],
+    /// The category that separates these results from others in the same repository.
+    automation_details: Value,
+    invocations: Value,
     column_kind: &'static str,
     results: Vec<SarifResult>,
     #[serde(skip_serializing_if = "Map::is_empty")]
@@ -56,16 +57,11 @@ struct Driver {
 #[serde(rename_all = "camelCase")]
 struct RuleDescriptor {
     id: &'static str,
-    short_description: SarifMessage,
-    full_description: SarifMessage,
+    short_description: Value,
+    full_description: Value,
     help: RuleHelp,
     help_uri: String,
-    default_configuration: RuleConfiguration,
-}
-
-#[derive(Serialize)]
-struct RuleConfiguration {
-    level: &'static str,
+    default_configuration: Value,
 }
 
 /// The help shown beside a result. GitHub prefers the Markdown.
@@ -76,29 +72,12 @@ struct RuleHelp {
 }
 
 #[derive(Serialize)]
-struct SarifMessage {
-    text: String,
-}
-
-/// The category that separates these results from others in the same repository.
-#[derive(Serialize)]
-struct Automation {
-    id: String,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct SarifInvocation {
-    execution_successful: bool,
-}
-
-#[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct SarifResult {
     rule_id: &'static str,
     rule_index: usize,
     level: &'static str,
-    message: SarifMessage,
+    message: Value,
     locations: [Value; 1],
     #[serde(skip_serializing_if = "Option::is_none")]
     code_flows: Option<[Value; 1]>,
@@ -110,11 +89,7 @@ struct SarifResult {
 
 /// Converts the report's problems to SARIF.
 pub fn log(ci_report: &CiReport) -> SarifLog {
-    let rules: Vec<CiRule> = CiRule::all().collect();
-    let results = ci_report
-        .problems()
-        .map(|(rule, case)| result(&rules, rule, case))
-        .collect();
+    let results = (ci_report.problems()).map(|(rule, case)| result(rule, case));
     let broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
     // Resolved findings go into a property. As results with `baselineState: absent`, they would be
     // alerts in consumers that ignore that field.
@@ -135,17 +110,13 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
                     name: "Rebound",
                     version: env!("CARGO_PKG_VERSION"),
                     information_uri: data_uri(env!("CARGO_PKG_DESCRIPTION")),
-                    rules: rules.iter().copied().map(descriptor).collect(),
+                    rules: CiRule::all().map(descriptor).collect(),
                 },
             },
-            automation_details: Automation {
-                id: format!("{}/", escape(&ci_report.series)),
-            },
-            invocations: [SarifInvocation {
-                execution_successful: !ci_report.cases.iter().any(broken),
-            }],
+            automation_details: json!({ "id": format!("{}/", escape(&ci_report.series)) }),
+            invocations: json!([{ "executionSuccessful": !ci_report.cases.iter().any(broken) }]),
             column_kind: "unicodeCodePoints",
-            results,
+            results: results.collect(),
             properties,
         }],
     }
@@ -159,7 +130,7 @@ fn data_uri(text: &str) -> String {
 }
 
 fn descriptor(rule: CiRule) -> RuleDescriptor {
-    let summary = || text(rule.summary().to_owned());
+    let summary = || json!({ "text": rule.summary() });
     RuleDescriptor {
         id: rule.id(),
         short_description: summary(),
@@ -169,13 +140,11 @@ fn descriptor(rule: CiRule) -> RuleDescriptor {
             markdown: rule.help(),
         },
         help_uri: data_uri(rule.summary()),
-        default_configuration: RuleConfiguration {
-            level: rule.level().into(),
-        },
+        default_configuration: json!({ "level": <&str>::from(rule.level()) }),
     }
 }
 
-fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
+fn result(rule: CiRule, case: &CiCase) -> SarifResult {
     // GitHub shows only the first sentence where space is short.
     let mut message = match &case.explanation {
         Some(_) => format!("{}\n{}", case.message(), case.context()),
@@ -202,9 +171,9 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
     let fingerprint = fingerprint(rule, case);
     SarifResult {
         rule_id: rule.id(),
-        rule_index: rules.iter().position(|r| *r == rule).unwrap_or_default(),
+        rule_index: CiRule::all().position(|it| it == rule).unwrap_or_default(),
         level: rule.level().into(),
-        message: text(message),
+        message: json!({ "text": message }),
         locations: [location(&case.place)],
         code_flows: case.explanation.as_ref().and_then(code_flow),
         // GitHub reads only the first key. Without it GitHub hashes the line's text, and merges all
@@ -219,10 +188,6 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
         }),
         properties,
     }
-}
-
-fn text(text: String) -> SarifMessage {
-    SarifMessage { text }
 }
 
 /// Identifies a result across runs, regardless of its line number and seed.

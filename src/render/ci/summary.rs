@@ -106,10 +106,7 @@ pub fn truncate(text: String) -> String {
     if text.len() <= MAX_BYTES {
         return text;
     }
-    let mut end = MAX_BYTES;
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
+    let end = text.floor_char_boundary(MAX_BYTES);
     let end = text[..end].rfind('\n').map_or(end, |place| place + 1);
     format!(
         "{}\n… truncated: a summary is limited to 1 MB.\n",

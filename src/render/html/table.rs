@@ -90,6 +90,11 @@ impl Table {
         self
     }
 
+    /// Adds a numeric column for each of `heads`.
+    pub fn numbers(self, heads: impl IntoIterator<Item: AsRef<str>>) -> Table {
+        (heads.into_iter()).fold(self, |table, head| table.number(head.as_ref()))
+    }
+
     /// Makes the table sortable by every column.
     pub fn sortable(mut self) -> Table {
         self.class = Some("sortable");

@@ -1,5 +1,6 @@
 //! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
+use itertools::Itertools;
 use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verdict};
 
 use super::assets;
@@ -58,27 +59,14 @@ type Numbered<'a> = (usize, &'a CheckItem);
 
 /// Renders the table of scenarios by behaviours. Each cell links to its worst item.
 fn matrix(report: &CheckReport) -> Markup {
-    let mut behaviours: Vec<&str> = Vec::new();
-    let mut scenarios: Vec<(&str, Vec<Numbered<'_>>)> = Vec::new();
-    for (number, item) in report.items.iter().enumerate() {
-        if !behaviours.contains(&item.behaviour.as_str()) {
-            behaviours.push(&item.behaviour);
-        }
-        match scenarios
-            .iter_mut()
-            .find(|(name, _)| *name == item.scenario)
-        {
-            Some((_, items)) => items.push((number, item)),
-            None => scenarios.push((&item.scenario, vec![(number, item)])),
-        }
-    }
-    let mut table = Table::new("Scenarios and behaviours")
-        .text("Scenario")
-        .wide();
-    for behaviour in &behaviours {
-        table = table.text(behaviour);
-    }
-    for (scenario, items) in &scenarios {
+    let behaviours = report.items.iter().map(|item| &*item.behaviour).unique();
+    let scenarios = report.items.iter().map(|item| &*item.scenario).unique();
+    let (behaviours, scenarios): (Vec<_>, Vec<_>) = (behaviours.collect(), scenarios.collect());
+    let items = (report.items.iter().enumerate()).into_group_map_by(|(_, item)| &*item.scenario);
+    let table = Table::new("Scenarios and behaviours").text("Scenario");
+    let mut table = behaviours.iter().copied().fold(table, Table::text).wide();
+    for scenario in &scenarios {
+        let items = &items[scenario];
         let mut cells = vec![Cell::text(scenario)];
         cells.extend(behaviours.iter().map(|behaviour| {
             let matching = items
@@ -159,10 +147,9 @@ fn filter(report: &CheckReport) -> Markup {
 }
 
 fn items(report: &CheckReport) -> Markup {
-    let mut items: Vec<Numbered<'_>> = report.items.iter().enumerate().collect();
     // The sort is stable, so items with the same outcome keep their order.
-    items.sort_by_key(|(_, item)| rank(item.outcome));
-    let items: Markup = items.into_iter().map(render_item).collect();
+    let items = (report.items.iter().enumerate()).sorted_by_key(|(_, item)| rank(item.outcome));
+    let items: Markup = items.map(render_item).collect();
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }
 

@@ -2,7 +2,7 @@
 
 use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{CheckReport, MODEL, RunReport, SweepReport};
-use strum::IntoStaticStr;
+use strum::{EnumIter, IntoStaticStr};
 
 use super::run::{RunPageData, SideBySideRuns};
 
@@ -47,7 +47,7 @@ impl ReportDocument {
 }
 
 /// The command that produced a [`ReportDocument`].
-#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, EnumIter, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum ReportDocumentKind {
     Run,
@@ -57,13 +57,6 @@ pub enum ReportDocumentKind {
 }
 
 impl ReportDocumentKind {
-    pub const ALL: [ReportDocumentKind; 4] = [
-        ReportDocumentKind::Run,
-        ReportDocumentKind::Sweep,
-        ReportDocumentKind::Compare,
-        ReportDocumentKind::Check,
-    ];
-
     /// Returns the name of the subcommand.
     pub fn name(self) -> &'static str {
         self.into()

@@ -1,5 +1,7 @@
 //! The HTML index of a folder of reports.
 
+use std::iter::once;
+
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::assets;
@@ -49,14 +51,10 @@ fn row(page: &IndexEntry) -> Vec<Cell> {
     let address = utf8_percent_encode(&page.file, NON_ALPHANUMERIC);
     let link = markup!("<a href=\"{}\">{}</a>", address.to_string(), page.title);
     let Some(metadata) = &page.metadata else {
-        let earlier = Cell::text("not known: written by an earlier Rebound");
-        return vec![
-            Cell::html(link),
-            Cell::text(""),
-            earlier,
-            Cell::text(""),
-            Cell::text(""),
-        ];
+        let texts = ["", "not known: written by an earlier Rebound", "", ""];
+        return once(Cell::html(link))
+            .chain(texts.map(Cell::text))
+            .collect();
     };
     let behaviours = match metadata.behaviours.len() {
         0..=MAX_NAMED_BEHAVIOURS => metadata.behaviours.join(", "),

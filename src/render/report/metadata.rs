@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{CheckReport, RunReport, SeedSpan, SweepReport, Verdict};
+use rebound_sim::results::{CheckReport, RunReport, SweepReport, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::document::ReportDocument;
@@ -46,14 +47,14 @@ impl PageMetadata {
             }
             ReportDocument::SideBySide(beside) => {
                 let reports = || beside.runs.iter().map(|run| &run.report);
-                let verdicts =
+                let mut verdicts =
                     reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));
                 let flagged = |run: &&RunReport| run.verdict == Verdict::Flagged;
                 let worst = reports().find(flagged).or(reports().next());
                 PageMetadata {
                     kind,
                     verdict: worst.map(|run| run.verdict),
-                    result: verdicts.collect::<Vec<_>>().join(", "),
+                    result: verdicts.join(", "),
                     seeds: worst.map_or(String::new(), |run| run.seed.clone()),
                     behaviours: reports().map(|run| run.behaviour.clone()).collect(),
                 }
@@ -62,7 +63,7 @@ impl PageMetadata {
                 kind,
                 verdict: Some(sweep::verdict(report)),
                 result: sweep_result(report),
-                seeds: range(&report.seeds),
+                seeds: report.seeds.to_string(),
                 behaviours: vec![report.behaviour.clone()],
             },
             ReportDocument::Compare(report) => of_comparison(kind, report),
@@ -84,12 +85,8 @@ impl PageMetadata {
 
     /// Extracts the metadata from the start of a page.
     pub fn read(page: &str) -> Option<PageMetadata> {
-        let element = unescape_between(
-            page,
-            &format!("<meta name=\"{META_NAME}\" content=\""),
-            "\"",
-        )?;
-        serde_json::from_str(&element).ok()
+        let start = format!("<meta name=\"{META_NAME}\" content=\"");
+        serde_json::from_str(&unescape_between(page, &start, "\"")?).ok()
     }
 }
 
@@ -121,7 +118,7 @@ fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
                 Some((label, _)) => format!("best change: {label}"),
                 None => count(variants.rows.len() as u64, "variant"),
             },
-            seeds: range(&report.seeds),
+            seeds: report.seeds.to_string(),
             behaviours: behaviours.into_iter().cloned().collect(),
         };
     }
@@ -142,7 +139,7 @@ fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
         } else {
             format!("clean: {}", clean.join(", "))
         },
-        seeds: range(&report.seeds),
+        seeds: report.seeds.to_string(),
         behaviours: names,
     }
 }
@@ -165,10 +162,6 @@ fn sweep_result(report: &SweepReport) -> String {
         Verdict::Inconclusive => format!("inconclusive: {all}, none flagged"),
         Verdict::Clean => format!("clean: {all}"),
     }
-}
-
-fn range(seeds: &SeedSpan) -> String {
-    format!("{}..{}", seeds.from, seeds.to)
 }
 
 #[cfg(test)]

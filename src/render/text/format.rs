@@ -1,19 +1,20 @@
 //! Formatting of numbers, durations, paragraphs and the rows of a summary.
 
 use std::borrow::Cow;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BounceCounts, CheckId, CheckTotals, ClientCounts, CommandCounts, Finding, MODEL,
-    RedirectChainHop, RedirectCounts, ResyncCounts, RunReport, SeedList, SweepReport, Verdict,
-    WriteCounts,
+    RedirectChainHop, RedirectCounts, ResyncCounts, RunReport, SweepReport, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
-use rebound_view::ClientState;
+use rebound_view::{ClientState, StoryLine};
 use textwrap::core::display_width;
 
 use super::table::TextAlign::Left;
@@ -49,8 +50,7 @@ pub fn wrap_to(text: &str, indent: &str, width: usize) -> String {
         .subsequent_indent(indent)
         .break_words(false)
         .word_splitter(textwrap::WordSplitter::NoHyphenation);
-    let words: Vec<&str> = text.split_whitespace().collect();
-    textwrap::wrap(&words.join(" "), options).join("\n") + "\n"
+    textwrap::wrap(&text.split_whitespace().join(" "), options).join("\n") + "\n"
 }
 
 /// Formats a rate with three significant digits, such as `12.3k` or `4.56M`.
@@ -195,11 +195,7 @@ pub fn unvalidated(what: &str) -> String {
 pub fn histogram(hops: &RedirectCounts) -> String {
     const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let most = hops.histogram.iter().max().copied().unwrap_or(0);
-    let used = hops
-        .histogram
-        .iter()
-        .rposition(|n| *n > 0)
-        .map_or(0, |last| last + 1);
+    let used = (hops.histogram.iter().rposition(|n| *n > 0)).map_or(0, |last| last + 1);
     let bar = |n: u64| match n {
         0 => ' ',
         n => {
@@ -271,7 +267,7 @@ pub fn writes(writes: &WriteCounts) -> String {
 
 /// Formats each replica's resyncs, such as `b: 2 partial, 1 full (other-history)`.
 pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
-    let each = resyncs.iter().map(|(node, resyncs)| {
+    let mut each = resyncs.iter().map(|(node, resyncs)| {
         let mut parts = Vec::new();
         if resyncs.partial > 0 {
             parts.push(format!("{} partial", grouped(resyncs.partial)));
@@ -285,7 +281,7 @@ pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
     if resyncs.is_empty() {
         "none".to_owned()
     } else {
-        each.collect::<Vec<_>>().join("; ")
+        each.join("; ")
     }
 }
 
@@ -323,12 +319,9 @@ pub fn counts(counts: &BTreeMap<String, u64>) -> String {
     if counts.is_empty() {
         return "none".to_owned();
     }
-    let mut sorted: Vec<_> = counts.iter().collect();
-    sorted.sort_by(|a, b| b.1.cmp(a.1).then(a.0.cmp(b.0)));
-    let each: Vec<_> = sorted
-        .into_iter()
-        .map(|(name, n)| format!("{name} {}", grouped(*n)))
-        .collect();
+    // The sort is stable, so ties stay in alphabetical order.
+    let sorted = counts.iter().sorted_by_key(|(_, n)| Reverse(**n));
+    let mut each = sorted.map(|(name, n)| format!("{name} {}", grouped(*n)));
     each.join(", ")
 }
 
@@ -427,11 +420,8 @@ pub fn not_judged_row(real: Option<&RealServersReport>) -> String {
 
 /// Names the checks that a run on real servers could not judge.
 pub fn not_judged(real: &RealServersReport) -> String {
-    let names: Vec<&str> = real.not_judged.iter().map(|check| check.name()).collect();
-    format!(
-        "{} (not visible from outside a real server)",
-        names.join(", ")
-    )
+    let names = real.not_judged.iter().map(|check| check.name()).join(", ");
+    format!("{names} (not visible from outside a real server)")
 }
 
 /// Returns the predicate of a sentence about a result of model version `model`, or `None` if that
@@ -502,13 +492,31 @@ pub fn client_totals(client: &ClientState) -> String {
     )
 }
 
-/// Formats the listed seeds and the number of the others, such as `1, 4 and 20 more`.
-pub fn seed_list(seeds: &SeedList) -> String {
-    let first = seeds.first.join(", ");
-    match seeds.count.saturating_sub(seeds.first.len() as u64) {
-        0 => first,
-        more => format!("{first} and {} more", grouped(more)),
+/// Formats the `first` of `total` items and the number of the others, such as `1, 4 and 20 more`.
+pub fn abridged(first: &[String], total: u64) -> String {
+    let listed = first.join(", ");
+    match total.saturating_sub(first.len() as u64) {
+        0 => listed,
+        more => format!("{listed} and {} more", grouped(more)),
     }
+}
+
+/// Formats a run's scenario, behaviour and seed.
+pub fn run_title(report: &RunReport) -> String {
+    let (scenario, behaviour) = (&report.scenario, &report.behaviour);
+    format!("{scenario} under {behaviour}, seed {}", report.seed)
+}
+
+/// Formats a run's number of events and its length.
+pub fn events(report: &RunReport) -> String {
+    let length = Duration(report.virtual_ns);
+    format!("{} in {length} of virtual time", grouped(report.events))
+}
+
+/// Returns a wrapped paragraph for each line of a short story.
+pub fn story_lines(story: &[StoryLine], indent: &str) -> String {
+    let text = |line: &StoryLine| format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
+    story.iter().map(|line| wrap(&text(line), indent)).collect()
 }
 
 /// Returns the scenario path that a report records, or `NAME.json` if it records none.

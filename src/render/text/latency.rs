@@ -1,5 +1,6 @@
 //! Latencies and outages of each client group.
 
+use itertools::Itertools;
 use rebound_sim::results::{ClientGroupReport, LatencyOutageReport};
 
 use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
@@ -37,24 +38,29 @@ pub fn table(groups: &[ClientGroupReport]) -> String {
 
 /// Returns a row for each group of clients that had an outage.
 pub fn outages(groups: &[ClientGroupReport]) -> String {
-    let mut text = String::new();
-    for group in groups {
+    rows_by_group("outages", groups, |group| {
         let kinds = [("writes", &group.writes), ("reads", &group.reads)];
         let kinds = kinds.iter().filter(|(_, it)| it.clients_with_outage > 0);
-        let outages = kinds.map(|(kind, service)| {
+        let mut outages = kinds.map(|(kind, service)| {
             let longest = short_span(service.longest_outage_ns);
             format!("{kind} {longest} {}", clients_with_outage(group, service))
         });
-        let outages: Vec<String> = outages.collect();
-        if !outages.is_empty() {
-            let label = if text.is_empty() { "outages" } else { "" };
-            text.push_str(&wrapped_row(
-                label,
-                &format!("{}: {}", group.group, outages.join(", ")),
-            ));
-        }
-    }
-    text
+        Some(outages.join(", ")).filter(|text| !text.is_empty())
+    })
+}
+
+/// Returns a row for each group that has a `value`. Only the first row has the `label`.
+fn rows_by_group(
+    mut label: &str,
+    groups: &[ClientGroupReport],
+    value: impl Fn(&ClientGroupReport) -> Option<String>,
+) -> String {
+    let texts = groups
+        .iter()
+        .filter_map(|it| Some(format!("{}: {}", it.group, value(it)?)));
+    texts
+        .map(|text| wrapped_row(std::mem::take(&mut label), &text))
+        .collect()
 }
 
 fn row(group: &ClientGroupReport, kind: &str, service: &LatencyOutageReport) -> [String; 8] {
@@ -84,16 +90,9 @@ fn row(group: &ClientGroupReport, kind: &str, service: &LatencyOutageReport) -> 
 
 /// Breaks the errors down by group, if there are several groups.
 fn errors(groups: &[ClientGroupReport]) -> String {
-    if groups.len() < 2 {
-        return String::new();
-    }
-    let mut text = String::new();
-    for group in groups.iter().filter(|group| !group.errors.is_empty()) {
-        let label = if text.is_empty() { "errors of" } else { "" };
-        let errors = format!("{}: {}", group.group, counts(&group.errors));
-        text.push_str(&wrapped_row(label, &errors));
-    }
-    text
+    rows_by_group("errors of", groups, |group| {
+        (groups.len() > 1 && !group.errors.is_empty()).then(|| counts(&group.errors))
+    })
 }
 
 /// Formats the number of a group's clients that had an outage, in parentheses.

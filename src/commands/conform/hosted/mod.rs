@@ -25,7 +25,7 @@ use super::Arguments;
 use super::list::UnsupportedPart;
 use super::repeated::RepeatedRuns;
 use super::report::ConformResults;
-use super::scenarios::{load_all, load_live, with_overrides};
+use super::scenarios::load_selected;
 use crate::exit::{Exit, Failure};
 use crate::interrupts;
 use crate::output::Output;
@@ -62,12 +62,7 @@ pub fn run(
         forced,
         seeds: seeds(arguments)?,
     };
-    let plans = match (&arguments.random, arguments.all) {
-        (Some(_), _) => Vec::new(),
-        (None, true) => load_all(&[], &arguments.folder)?,
-        (None, false) => load_live(&arguments.scenarios, &arguments.folder)?,
-    };
-    let plans = with_overrides(&plans, &arguments.overrides)?;
+    let plans = load_selected(arguments)?;
     interrupts::enable_graceful_stop()?;
     let mut results = ConformResults::default();
     let outcome = match &arguments.random {

@@ -1,8 +1,8 @@
 //! The runs of one scenario on real servers and on the model.
 
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 
-use rebound_batch::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder};
+use rebound_batch::pool::{Pool, ResultOrder, break_if};
 use rebound_conform::ModelAgreement;
 use rebound_conform::live::ServerBinary;
 use rebound_conform::recording::DRIVEN;
@@ -37,23 +37,6 @@ impl SeededRuns {
     }
 }
 
-/// A collector that appends runs until Ctrl-C is pressed.
-struct RunAppender<'a>(&'a mut Vec<RunMetrics>);
-
-impl JobResultCollector<RunMetrics> for RunAppender<'_> {
-    fn done(&mut self, _: usize, run: RunMetrics) {
-        self.0.push(run);
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        if interrupted() {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
-    }
-}
-
 impl RunSource for SeededRuns {
     type Error = Failure;
 
@@ -62,31 +45,19 @@ impl RunSource for SeededRuns {
         let end = self.seeds.start.saturating_add(count as u64);
         let seeds = self.seeds.start + self.runs.len() as u64..end.min(self.seeds.end);
         let measure = |runner: &mut Option<ScenarioRunner>, seed: u64| {
-            let path = &plan.plan().path;
-            let what = || {
-                format!(
-                    "while running seed {seed} of {path} under {}",
-                    behaviour.name
-                )
-            };
+            let (path, name) = (&plan.plan().path, behaviour.name);
+            let what = || format!("while running seed {seed} of {path} under {name}");
             catch(what, || {
                 let new = || ScenarioRunner::new(plan.plan().clone(), behaviour);
                 plan.measure(runner.get_or_insert_with(new), seed)
             })
         };
-        let outcome = Pool::new(self.jobs, ResultOrder::OfJobs).run(
-            seeds,
-            || None,
-            |runner, seed, _| JobOutcome::from(measure(runner, seed)),
-            &mut RunAppender(&mut self.runs),
-        );
+        let pool = Pool::new(self.jobs, ResultOrder::OfJobs);
+        let runs = pool.results_observed(seeds, || None, measure, |_| break_if(interrupted()));
         if interrupted() {
-            return Err(Failure {
-                exit: Exit::Inconclusive,
-                message: "interrupted".to_owned(),
-            });
+            return Err(Failure::new(Exit::Inconclusive, "interrupted"));
         }
-        outcome?;
+        self.runs.extend(runs?);
         Ok(&self.runs[..count.min(self.runs.len())])
     }
 }

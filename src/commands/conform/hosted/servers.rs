@@ -56,8 +56,7 @@ impl HostedServers {
         if probed.is_empty() {
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
         }
-        let behaviour = selection.behaviour();
-        let behaviour = behaviour.map_err(|error| Failure::usage(error.to_string()))?;
+        let behaviour = selection.behaviour().map_err(Failure::usage)?;
         probed.insert(assignment, behaviour);
         Ok(behaviour)
     }

@@ -1,5 +1,6 @@
 //! The section of a comparison that plots each behaviour's difference from the first.
 
+use itertools::Itertools;
 use rebound_batch::compare::{
     BehaviourColumn, IntervalMethod, Metric, MetricUnit, ScenarioComparison,
 };
@@ -32,14 +33,12 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
         NEGLIGIBLE * 100.0,
         first.behaviour
     ));
-    let mut table = Table::new(&format!(
+    let caption = format!(
         "{}: differences from {}",
         scenario.scenario, first.behaviour
-    ))
-    .text("Figure");
-    for other in others {
-        table = table.number(&other.behaviour);
-    }
+    );
+    let names = others.iter().map(|other| &other.behaviour);
+    let mut table = Table::new(&caption).text("Figure").numbers(names);
     for metric in metrics {
         html.push(panel(metric, others, spread(first, metric).mean));
         let mut row = vec![Cell::text(metric.words())];
@@ -78,8 +77,8 @@ fn panel(metric: Metric, others: &[BehaviourColumn], before: f64) -> Markup {
             tooltip: format!("{name}: {}", difference(metric, d)),
         })
         .collect();
-    let labels: Vec<&str> = rows.iter().map(|row| row.tooltip.as_str()).collect();
-    let label = format!("{}: {}", metric.words(), labels.join("; "));
+    let labels = rows.iter().map(|row| &row.tooltip).join("; ");
+    let label = format!("{}: {labels}", metric.words());
     let tick = |value: f64| {
         if value == 0.0 {
             "0".to_owned()

@@ -26,20 +26,14 @@ pub fn table(scenario: &ScenarioComparison) -> Markup {
 }
 
 fn rows(scenario: &ScenarioComparison, rows: &[ComparisonRow]) -> Markup {
-    let mut table = Table::new(&format!(
+    let caption = format!(
         "{}: figures of a run; a bar shows a value's share of the greatest in its row",
         scenario.scenario
-    ))
-    .text("Figure")
-    .wide();
-    for column in &scenario.behaviours {
-        table = table.number(&column.behaviour);
-    }
+    );
+    let names = scenario.behaviours.iter().map(|column| &column.behaviour);
+    let mut table = Table::new(&caption).text("Figure").numbers(names).wide();
     for row in rows {
-        let most = row
-            .values
-            .iter()
-            .fold(0.0, |most: f64, value| most.max(*value));
+        let most = row.values.iter().copied().fold(0.0, f64::max);
         let mut cells = vec![Cell::text(&row.label)];
         for (shown, value) in row.cells.iter().zip(&row.values) {
             let part = if most > 0.0 { value / most } else { 0.0 };

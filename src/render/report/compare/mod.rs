@@ -6,6 +6,7 @@ mod over_time;
 mod summary;
 mod variants;
 
+use itertools::Itertools;
 use rebound_batch::compare::{CompareReport, ScenarioComparison};
 
 use super::assets;
@@ -17,18 +18,16 @@ pub fn page(report: &CompareReport) -> String {
     if let Some(variants) = &report.variants {
         return variants::page(report, variants);
     }
-    let seeds = format!("seeds {}..{}", report.seeds.from, report.seeds.to);
+    let seeds = format!("seeds {}", report.seeds);
     let title = match &report.scenarios[..] {
         [one] => format!("{}: behaviours compared over {seeds}", one.scenario),
         _ => format!("Behaviours compared over {seeds}"),
     };
-    let names: Vec<&str> = report.scenarios.first().map_or(Vec::new(), |scenario| {
-        let behaviours = scenario.behaviours.iter();
-        behaviours.map(|one| one.behaviour.as_str()).collect()
-    });
+    let columns = (report.scenarios.iter().take(1)).flat_map(|it| &it.behaviours);
+    let names = columns.map(|it| &it.behaviour).join(", ");
     let below = markup!(
         "{}, each under the same {} seeds. Model {}.",
-        names.join(", "),
+        names,
         grouped(report.seeds.done),
         report.model
     );

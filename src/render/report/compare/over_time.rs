@@ -123,10 +123,8 @@ fn table(
     values: &[Vec<f64>],
 ) -> Table {
     let title = format!("{}: {}", scenario.scenario, measure.words().to_lowercase());
-    let mut table = Table::new(&title).number("From");
-    for (name, _) in courses {
-        table = table.number(name);
-    }
+    let names = courses.iter().map(|(name, _)| name);
+    let mut table = Table::new(&title).number("From").numbers(names);
     let bins = values.iter().map(Vec::len).max().unwrap_or(0);
     let bin_ns = courses.first().map_or(0, |(_, course)| course.bin_ns);
     for index in 0..bins {
@@ -152,13 +150,8 @@ fn rounded(value: f64) -> f64 {
 
 /// Returns the index and value of the first maximum.
 fn peak(values: &[f64]) -> (usize, f64) {
-    let mut peak = (0, 0.0);
-    for (index, value) in values.iter().enumerate() {
-        if *value > peak.1 {
-            peak = (index, *value);
-        }
-    }
-    peak
+    let higher = |peak: (usize, f64), next: (usize, f64)| if next.1 > peak.1 { next } else { peak };
+    values.iter().copied().enumerate().fold((0, 0.0), higher)
 }
 
 #[cfg(test)]

@@ -13,12 +13,9 @@ pub fn scenarios(report: &CompareReport) -> Markup {
     let [first, _, ..] = &report.scenarios[..] else {
         return Markup::default();
     };
-    let mut table = Table::new("Flagged runs of each scenario")
-        .text("Scenario")
-        .wide();
-    for column in &first.behaviours {
-        table = table.number(&column.behaviour);
-    }
+    let table = Table::new("Flagged runs of each scenario").text("Scenario");
+    let names = first.behaviours.iter().map(|column| &column.behaviour);
+    let mut table = table.numbers(names).wide();
     for scenario in &report.scenarios {
         let name = &scenario.scenario;
         let link = markup!("<a href=\"#{}\">{}</a>", anchor(name), name);
@@ -35,19 +32,16 @@ pub fn scenarios(report: &CompareReport) -> Markup {
 pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
     let checks = checks(scenario);
     let name = &scenario.scenario;
-    let mut table = Table::new(&format!("{name}: runs flagged by each check")).text("Behaviour");
-    for check in &checks {
-        table = table.number(check);
-    }
-    let mut worst = Table::new(&format!(
-        "{name}: the run with the most findings of each check"
-    ))
-    .text("Behaviour")
-    .text("Check")
-    .number("Seed")
-    .number("Findings in that seed")
-    .number("In all runs")
-    .text("Replay");
+    let caption = format!("{name}: runs flagged by each check");
+    let mut table = Table::new(&caption).text("Behaviour").numbers(&checks);
+    let caption = format!("{name}: the run with the most findings of each check");
+    let mut worst = Table::new(&caption)
+        .text("Behaviour")
+        .text("Check")
+        .number("Seed")
+        .number("Findings in that seed")
+        .number("In all runs")
+        .text("Replay");
     let mut shown = 0;
     for (column, (behaviour, sentence)) in scenario.behaviours.iter().zip(sentences(scenario)) {
         let mut cells = vec![Cell::text(behaviour)];

@@ -40,7 +40,7 @@ pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
 
 fn table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
     let table = Table::new(&caption(report)).text("Variant").wide();
-    let mut table = HEADS.into_iter().fold(table, Table::number);
+    let mut table = table.numbers(HEADS);
     for row in rows {
         let cells = row.cells.iter().zip(&row.values);
         let cells = cells.map(|(shown, value)| Cell::number(shown, *value));

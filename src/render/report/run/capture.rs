@@ -4,7 +4,7 @@ use rebound_batch::CauseReport;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_view::{TimeWindow, Timeline, TimelineBuilder};
@@ -84,6 +84,15 @@ pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failur
         details: Ok(details),
         cause: None,
     })
+}
+
+/// Like [`capture`], but also fails if a flagged run does not reproduce.
+pub fn capture_verified(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failure> {
+    let data = capture(case, window)?;
+    if data.report.verdict == Verdict::Flagged {
+        case.reproduce(&data.report)?;
+    }
+    Ok(data)
 }
 
 /// Returns `timeline`, or a later part of the run if `timeline` fills up before the main finding.

@@ -21,32 +21,22 @@ pub fn section(cause: &CauseReport) -> Markup {
             others
         ));
     }
-    let mut items: Vec<Markup> = cause
-        .marks()
-        .iter()
-        .map(|mark| {
-            markup!(
-                "<li><a href=\"{}\">{}</a> {}</li>\n",
-                timeline_fragment(mark.at_ns, None),
-                instant(mark.at_ns),
-                mark.words
-            )
-        })
-        .collect();
+    let turns = cause.marks().into_iter().map(|mark| {
+        let (link, at) = (timeline_fragment(mark.at_ns, None), instant(mark.at_ns));
+        markup!("<li><a href=\"{}\">{}</a> {}</li>\n", link, at, mark.words)
+    });
     let decisive = cause.steps.iter().filter(|step| !step.survives);
-    items.extend(decisive.map(|step| {
+    let steps = decisive.map(|step| {
         markup!(
             "<li>Without this step the finding disappears: {}.</li>\n",
             step.words
         )
-    }));
-    if items.is_empty() {
+    });
+    let items: Markup = turns.chain(steps).collect();
+    if items == Markup::default() {
         html.push(markup!("<p>No single instant or step is decisive.</p>\n"));
     } else {
-        html.push(markup!(
-            "<ul>\n{}</ul>\n",
-            items.into_iter().collect::<Markup>()
-        ));
+        html.push(markup!("<ul>\n{}</ul>\n", items));
     }
     html.push(markup!("</section>\n"));
     html

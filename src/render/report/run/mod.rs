@@ -9,16 +9,15 @@ mod summary;
 mod timeline;
 
 use capture::RunDetails;
-pub use capture::{RunPageData, capture};
+pub use capture::{RunPageData, capture, capture_verified};
 pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 
 use percent_encoding::utf8_percent_encode;
 use rebound_batch::baseline::TrackedFinding;
-use rebound_engine::Duration;
 use rebound_sim::results::{Finding, RedirectChainHop, RunReport};
 
-use super::{assets, baseline};
-use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
+use super::baseline;
+use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
     self, SummaryFigures, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
@@ -27,89 +26,55 @@ use crate::render::text::format::{
 pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
     let report = &run.report;
     let details = run.details.as_ref();
-    let title = format!(
-        "{} under {}, seed {}",
-        report.scenario, report.behaviour, report.seed
-    );
+    let title = format::run_title(report);
     let verdict = markup!(
         "Run: <span class=\"verdict {0}\">{0}</span>{1}",
         report.verdict.name(),
         found_by(report)
     );
-    let skip = match details {
-        Ok(_) => Markup::fixed("<a class=\"skip\" href=\"#diagram\">To the diagram</a>\n"),
-        Err(_) => Markup::default(),
-    };
+    let with_details = |part: &dyn Fn(&RunDetails) -> Markup| details.map(part).unwrap_or_default();
     let body = [
-        skip,
+        with_details(&|_| markup!("<a class=\"skip\" href=\"#diagram\">To the diagram</a>\n")),
         html::heading(&title, &verdict),
         summary::answer(report),
-        details
-            .map(|details| html::caveats(&details.warnings))
-            .unwrap_or_default(),
-        details.map(about).unwrap_or_default(),
+        with_details(&|it| html::caveats(&it.warnings)),
+        with_details(&about),
         baseline::section(since),
         summary::section(run),
         run.cause
             .as_ref()
             .map_or_else(Markup::default, cause::section),
-        details
-            .map(|details| details.activity.section(report))
-            .unwrap_or_default(),
+        with_details(&|it| it.activity.section(report)),
         timeline::section(details.map(|details| &details.timeline)),
         findings(report, details.is_ok()),
-        details
-            .map(|details| details.logs.section())
-            .unwrap_or_default(),
+        with_details(&|it| it.logs.section()),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
             html::facts(&facts(report))
         ),
     ];
-    let styles = [assets::STYLES, &[timeline::STYLE]].concat();
-    let scripts = match details {
-        Ok(_) => [assets::SCRIPTS, &timeline::SCRIPTS].concat(),
-        Err(_) => assets::SCRIPTS.to_vec(),
-    };
-    Page {
-        title: &title,
-        body: body.into_iter().collect(),
-        data: details.ok().map(|details| {
-            let one = (report.behaviour.as_str(), &details.timeline);
-            timeline::data(std::iter::once(one))
-        }),
-        styles: &styles,
-        scripts: &scripts,
-    }
-    .render()
+    let timelines = details.map(|details| (&*report.behaviour, &details.timeline));
+    timeline::page(&title, body, timelines.into_iter())
 }
 
 /// Renders the scenario's description and source.
 fn about(details: &RunDetails) -> Markup {
-    let mut html = Markup::default();
-    if let Some(description) = &details.description {
-        html.push(markup!("<p class=\"about\">{}</p>\n", description));
-    }
-    if let Some(source) = &details.source {
-        html.push(markup!(
-            "<details class=\"about\">\n<summary>Source</summary>\n<p>{}</p>\n\
-             </details>\n",
+    let description =
+        (details.description.as_ref()).map(|it| markup!("<p class=\"about\">{}</p>\n", it));
+    let source = details.source.as_ref().map(|source| {
+        markup!(
+            "<details class=\"about\">\n<summary>Source</summary>\n<p>{}</p>\n</details>\n",
             source
-        ));
-    }
-    html
+        )
+    });
+    description.into_iter().chain(source).collect()
 }
 
 /// Returns the labelled metrics of a run. Runs of one scenario have the same labels.
 fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
-    let events = format!(
-        "{} in {} of virtual time",
-        grouped(report.events),
-        Duration(report.virtual_ns)
-    );
-    let mut facts = vec![("events", text(events))];
+    let mut facts = vec![("events", text(format::events(report)))];
     let totals = SummaryFigures::of_run(report).named().into_iter();
     facts.extend(totals.map(|(name, value)| (name, text(value))));
     facts.extend([

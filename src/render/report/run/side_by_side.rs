@@ -1,15 +1,14 @@
 //! The side-by-side page: one scenario and seed under several behaviours, with their findings, the
 //! point of divergence, and timelines on a shared axis.
 
+use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
-use rebound_sim::results::Verdict;
 use rebound_view::{EventSummary, RunDivergence, TimeWindow, Timeline};
 
-use super::capture::{RunPageData, capture, story};
+use super::capture::{RunPageData, capture_verified, story};
 use super::{about, facts, summary, timeline, timeline_fragment};
 use crate::exit::Failure;
-use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
-use crate::render::report::assets;
+use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::instant;
 
 /// Runs of one scenario and seed, in the order of their behaviours.
@@ -26,14 +25,8 @@ impl SideBySideRuns {
     /// # Errors
     /// Fails if the model panics or a flagged run does not reproduce.
     pub fn new(cases: &[RunSpec], window: TimeWindow) -> Result<SideBySideRuns, Failure> {
-        let mut runs = Vec::new();
-        for case in cases {
-            let data = capture(case, window)?;
-            if data.report.verdict == Verdict::Flagged {
-                case.reproduce(&data.report)?;
-            }
-            runs.push(data);
-        }
+        let runs = cases.iter().map(|case| capture_verified(case, window));
+        let mut runs = runs.collect::<Result<Vec<_>, _>>()?;
         let details = |run: &RunPageData| run.details.as_ref().ok()?.story.client.clone();
         let flagged = runs.iter().find(|run| !run.report.findings.is_empty());
         let client = flagged.or(runs.first()).and_then(details);
@@ -56,22 +49,12 @@ impl SideBySideRuns {
 /// Renders the page.
 pub fn page(side_by_side: &SideBySideRuns) -> String {
     let runs = &side_by_side.runs;
-    let names: Vec<&str> = runs
-        .iter()
-        .map(|run| run.report.behaviour.as_str())
-        .collect();
+    let names = runs.iter().map(|run| run.report.behaviour.as_str());
     let of = &runs[0].report;
-    let title = format!(
-        "{}, seed {}, under {}",
-        of.scenario,
-        of.seed,
-        names.join(" and ")
-    );
+    let all = names.clone().join(" and ");
+    let title = format!("{}, seed {}, under {all}", of.scenario, of.seed);
     let details = || runs.iter().filter_map(|run| run.details.as_ref().ok());
-    let timelines = names
-        .iter()
-        .copied()
-        .zip(details().map(|details| &details.timeline));
+    let timelines = names.zip(details().map(|details| &details.timeline));
     let sections = runs.iter().map(behaviour_section).collect::<Markup>();
     let body = [
         Markup::fixed("<a class=\"skip\" href=\"#diagram\">To the diagrams</a>\n"),
@@ -85,14 +68,7 @@ pub fn page(side_by_side: &SideBySideRuns) -> String {
         timeline::section(runs[0].details.as_ref().map(|details| &details.timeline)),
         metrics_section(side_by_side),
     ];
-    Page {
-        title: &title,
-        body: body.into_iter().collect(),
-        data: Some(timeline::data(timelines)),
-        styles: &[assets::STYLES, &[timeline::STYLE]].concat(),
-        scripts: &[assets::SCRIPTS, &timeline::SCRIPTS].concat(),
-    }
-    .render()
+    timeline::page(&title, body, timelines)
 }
 
 /// Renders the findings and the sequence diagram of one behaviour.
@@ -165,10 +141,8 @@ fn describe_next(event: Option<&EventSummary>, at: u64) -> Markup {
 
 /// Renders the metrics of all runs in columns, and their replay commands.
 fn metrics_section(SideBySideRuns { runs, replays }: &SideBySideRuns) -> Markup {
-    let mut table = Table::new("Figures").text("Figure");
-    for run in runs {
-        table = table.text(&run.report.behaviour);
-    }
+    let names = runs.iter().map(|run| &*run.report.behaviour);
+    let mut table = names.fold(Table::new("Figures").text("Figure"), Table::text);
     let mut columns: Vec<_> = runs
         .iter()
         .map(|run| facts(&run.report).into_iter())

@@ -8,14 +8,15 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use rebound_view::Timeline;
 
-use crate::render::html::{Markup, markup};
+use crate::render::html::{Markup, Page, markup};
+use crate::render::report::assets;
 use crate::render::text::format::{grouped, instant};
 
 /// The timeline's style sheet.
-pub const STYLE: &str = include_str!("assets/run.css");
+const STYLE: &str = include_str!("assets/run.css");
 
 /// The timeline's scripts, in dependency order.
-pub const SCRIPTS: [&str; 11] = [
+const SCRIPTS: [&str; 11] = [
     include_str!("assets/time.js"),
     include_str!("assets/decode.js"),
     include_str!("assets/lanes.js"),
@@ -55,10 +56,24 @@ pub fn section(timeline: Result<&Timeline, &String>) -> Markup {
     }
 }
 
-/// Returns the JSON for the scripts: pairs of a behaviour's name and its packed timeline.
-pub fn data<'a>(timelines: impl Iterator<Item = (&'a str, &'a Timeline)>) -> String {
-    let timelines = timelines.map(|(name, timeline)| [name.to_owned(), pack(timeline)]);
-    serde_json::json!({ "pictures": timelines.collect::<Vec<_>>() }).to_string()
+/// Renders a page whose scripts draw `timelines`, each under the name of its behaviour.
+pub fn page<'a>(
+    title: &str,
+    body: impl IntoIterator<Item = Markup>,
+    timelines: impl Iterator<Item = (&'a str, &'a Timeline)>,
+) -> String {
+    let packed = timelines.map(|(name, timeline)| [name.to_owned(), pack(timeline)]);
+    let packed: Vec<_> = packed.collect();
+    let data = (!packed.is_empty()).then(|| serde_json::json!({ "pictures": packed }).to_string());
+    let scripts = data.as_ref().map_or(&[][..], |_| &SCRIPTS);
+    let page = Page {
+        title,
+        body: body.into_iter().collect(),
+        data,
+        styles: &[assets::STYLES, &[STYLE]].concat(),
+        scripts: &[assets::SCRIPTS, scripts].concat(),
+    };
+    page.render()
 }
 
 /// Encodes a timeline as JSON, then zlib, then base64.

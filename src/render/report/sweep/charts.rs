@@ -1,5 +1,6 @@
 //! The charts of a sweep: verdicts, chains and bounces, outages, redirects by seed and time.
 
+use itertools::Itertools;
 use rebound_sim::results::{HeatMap, HeatMapRow, HistogramBucket, SweepDetailReport, SweepReport};
 use rebound_sim::scenario::shell_word;
 use serde::Serialize;
@@ -88,21 +89,14 @@ fn histogram_figure(
     axes: HistogramAxes<'_>,
     kinds: &[(&str, &str, Vec<Bin>)],
 ) -> Markup {
-    let mut table = Table::new(name).text(if axes.unit == AxisUnit::Nanos {
-        "Outage"
-    } else {
-        "Redirects"
-    });
-    for (name, _, _) in kinds {
-        table = table.number(&format!("{}, by {name}", axes.y_label));
-    }
-    let mut ranges: Vec<(u64, u64)> = kinds
-        .iter()
-        .flat_map(|(_, _, columns)| columns.iter().map(|column| (column.from, column.to)))
-        .collect();
-    ranges.sort_unstable();
-    ranges.dedup();
-    for (from, to) in ranges {
+    let head = match axes.unit {
+        AxisUnit::Nanos => "Outage",
+        AxisUnit::Count => "Redirects",
+    };
+    let heads = (kinds.iter()).map(|(name, ..)| format!("{}, by {name}", axes.y_label));
+    let mut table = Table::new(name).text(head).numbers(heads);
+    let bins = kinds.iter().flat_map(|(_, _, bins)| bins);
+    for (from, to) in bins.map(|bin| (bin.from, bin.to)).sorted().dedup() {
         let column = Bin { from, to, count: 0 };
         let mut row = vec![Cell::text(&range(axes.unit, &column))];
         for (_, _, columns) in kinds {
@@ -123,29 +117,25 @@ fn histogram_figure(
             )
         })
         .collect();
-    figure(
-        &ChartFigure {
-            name,
-            caption: markup!("{} {}", caption, legend),
-            table: &table,
-            below: Markup::default(),
-            id: None,
+    let series = kinds.iter().map(|(name, class, columns)| BinSeries {
+        name: match axes.unit {
+            AxisUnit::Count => "commands",
+            AxisUnit::Nanos => name,
         },
-        |width| {
-            let columns: Vec<BinSeries<'_>> = kinds
-                .iter()
-                .map(|(name, class, columns)| BinSeries {
-                    name: match axes.unit {
-                        AxisUnit::Count => "commands",
-                        AxisUnit::Nanos => name,
-                    },
-                    class,
-                    columns: columns.clone(),
-                })
-                .collect();
-            (histogram(width, axes, &columns), Markup::default())
-        },
-    )
+        class,
+        columns: columns.clone(),
+    });
+    let series: Vec<BinSeries<'_>> = series.collect();
+    let frame = ChartFigure {
+        name,
+        caption: markup!("{} {}", caption, legend),
+        table: &table,
+        below: Markup::default(),
+        id: None,
+    };
+    figure(&frame, |width| {
+        (histogram(width, axes, &series), Markup::default())
+    })
 }
 
 fn columns(buckets: &[HistogramBucket]) -> Vec<Bin> {
@@ -184,7 +174,7 @@ pub fn without_detail(report: &SweepReport) -> Markup {
         command(&format!(
             "rebound report {} --seeds {} {}",
             crate::render::report::command_line::scenario_of(report),
-            shell_word(&format!("{}..{}", report.seeds.from, report.seeds.to)),
+            shell_word(&report.seeds.to_string()),
             crate::render::text::format::behaviour_options(&report.behaviour)
         ))
     )
@@ -261,29 +251,23 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
         each,
         which_seed
     );
-    section(figure(
-        &ChartFigure {
-            name: "Redirects by seed and time",
-            caption,
-            table: &table,
-            below: markup!(
-                "<p class=\"story no-print\" aria-live=\"polite\" hidden>{}</p>\n",
-                command("")
-            ),
-            id: Some("heat"),
-        },
-        |width| {
-            heat_map(
-                width,
-                &HeatMapData {
-                    rows: &rows,
-                    slots: &slots,
-                    cell_ns: map.column_ns.max(1),
-                    row_name: "seed",
-                },
-            )
-        },
-    ))
+    let frame = ChartFigure {
+        name: "Redirects by seed and time",
+        caption,
+        table: &table,
+        below: markup!(
+            "<p class=\"story no-print\" aria-live=\"polite\" hidden>{}</p>\n",
+            command("")
+        ),
+        id: Some("heat"),
+    };
+    let data = HeatMapData {
+        rows: &rows,
+        slots: &slots,
+        cell_ns: map.column_ns.max(1),
+        row_name: "seed",
+    };
+    section(figure(&frame, |width| heat_map(width, &data)))
 }
 
 /// Parses a seed leniently, since the report may have been edited.

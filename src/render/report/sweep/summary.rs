@@ -1,20 +1,19 @@
 //! The text sections of a sweep's page: verdict, totals, findings by check, and the worst seeds.
 
+use itertools::Itertools;
 use rebound_sim::results::{SeedList, SweepReport, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
 use crate::render::text::format::{
-    SummaryFigures, grouped, not_judged, seed_list, share, unvalidated,
+    SummaryFigures, abridged, grouped, not_judged, share, unvalidated,
 };
 use crate::render::text::summary::{SummaryOpening, step_count};
 
 /// Returns the page title.
 pub fn title(report: &SweepReport) -> String {
-    format!(
-        "{} under {}, seeds {}..{}",
-        report.scenario, report.behaviour, report.seeds.from, report.seeds.to
-    )
+    let (scenario, behaviour) = (&report.scenario, &report.behaviour);
+    format!("{scenario} under {behaviour}, seeds {}", report.seeds)
 }
 
 /// Renders the title, the verdict and the impact.
@@ -91,16 +90,10 @@ pub fn facts(report: &SweepReport) -> Markup {
 /// Renders the findings by check, ordered by the number of runs affected.
 pub fn findings(report: &SweepReport) -> Markup {
     const TITLE: &str = "Findings by check";
-    let mut checks: Vec<(&String, u64)> = report
-        .findings
-        .iter()
-        .filter(|(_, count)| **count > 0)
-        .map(|(check, _)| {
-            let seeds = report.finding_seeds.get(check).copied();
-            (check, seeds.unwrap_or(0))
-        })
-        .collect();
-    checks.sort_by(|a, b| b.1.cmp(&a.1).then(a.0.cmp(b.0)));
+    let seeds = |check| report.finding_seeds.get(check).copied().unwrap_or(0);
+    let mut checks: Vec<_> = report.findings.iter().filter(|it| *it.1 > 0).collect();
+    // The sort is stable, so ties stay in alphabetical order.
+    checks.sort_by_key(|(check, _)| std::cmp::Reverse(seeds(*check)));
     if checks.is_empty() {
         return html::section(TITLE, &markup!("<p>No check found anything.</p>\n"));
     }
@@ -114,12 +107,10 @@ pub fn findings(report: &SweepReport) -> Markup {
         .text("Replay")
         .sortable();
     let runs = report.verdicts.total();
-    for (check, seeds) in checks {
-        let found = report.findings.get(check).copied().unwrap_or(0);
+    for (check, &found) in checks {
+        let seeds = seeds(check);
         let causes = report.causes.get(check).into_iter().flatten();
-        let causes: Vec<String> = causes
-            .map(|(cause, swept)| format!("{cause}: {}", grouped(swept.findings)))
-            .collect();
+        let mut causes = causes.map(|(cause, it)| format!("{cause}: {}", grouped(it.findings)));
         let first = report.finding_first.get(check).map_or("", String::as_str);
         let story = if first.is_empty() {
             Markup::default()
@@ -129,7 +120,7 @@ pub fn findings(report: &SweepReport) -> Markup {
         table.row(vec![
             Cell::text(check),
             Cell::count(seeds),
-            Cell::number(&share(seeds, runs), seeds as f64).bar(part(seeds, runs)),
+            Cell::number(&share(seeds, runs), seeds as f64).bar(seeds as f64 / runs.max(1) as f64),
             Cell::count(found),
             Cell::text(&causes.join(", ")),
             seed_cell(first),
@@ -150,11 +141,12 @@ pub fn worst(report: &SweepReport) -> Markup {
             .number("Longest chain")
             .text("Replay")
             .sortable();
-        let most = report.worst_seeds.iter().map(|seed| seed.max_chain).max();
+        let chains = report.worst_seeds.iter().map(|seed| seed.max_chain);
+        let most = chains.fold(1, u64::max) as f64;
         for seed in &report.worst_seeds {
             table.row(vec![
                 seed_cell(&seed.seed),
-                Cell::count(seed.max_chain).bar(part(seed.max_chain, most.unwrap_or(0))),
+                Cell::count(seed.max_chain).bar(seed.max_chain as f64 / most),
                 Cell::html(command(&replay_line(report, &seed.seed))),
             ]);
         }
@@ -170,7 +162,7 @@ fn lowest(what: &str, seeds: &SeedList) -> Markup {
     if seeds.count == 0 {
         return markup!("<p>No run was {}.</p>\n", what);
     }
-    let listed = seed_list(seeds);
+    let listed = abridged(&seeds.first, seeds.count);
     markup!(
         "<p>Seeds of {} runs, the lowest first: {}.</p>\n",
         what,
@@ -180,22 +172,11 @@ fn lowest(what: &str, seeds: &SeedList) -> Markup {
 
 /// Returns the `rebound replay` command for a seed.
 pub fn replay_line(report: &SweepReport, seed: &str) -> String {
-    command_line::for_seed(
-        "replay",
-        &command_line::scenario_of(report),
-        seed,
-        &report.behaviour,
-    )
+    let scenario = command_line::scenario_of(report);
+    command_line::for_seed("replay", &scenario, seed, &report.behaviour)
 }
 
 /// The `f64` sort key loses precision for large seeds, which is harmless for sorting.
 fn seed_cell(seed: &str) -> Cell {
     Cell::number(seed, seed.parse::<u64>().unwrap_or(0) as f64)
-}
-
-fn part(part: u64, whole: u64) -> f64 {
-    if whole == 0 {
-        return 0.0;
-    }
-    part as f64 / whole as f64
 }

@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use rebound_batch::compare::{BehaviourColumn, Metric, MetricUnit, ScenarioComparison};
 use rebound_sim::results::VerdictCounts;
 
@@ -31,10 +32,9 @@ pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
     for (check, found) in scenario.behaviours.iter().flat_map(|one| &one.findings) {
         *runs.entry(check).or_default() += found.runs;
     }
-    let mut checks: Vec<(&str, u64)> = runs.into_iter().collect();
     // The sort is stable, so ties stay in alphabetical order.
-    checks.sort_by_key(|(_, runs)| Reverse(*runs));
-    checks.into_iter().map(|(check, _)| check).collect()
+    let checks = runs.into_iter().sorted_by_key(|(_, runs)| Reverse(*runs));
+    checks.map(|(check, _)| check).collect()
 }
 
 /// Returns a row for each check, with the number of runs that it flagged under each behaviour.
@@ -52,10 +52,7 @@ pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 pub fn conclusion(scenario: &ScenarioComparison) -> String {
     let names = |select: fn(&VerdictCounts) -> bool| {
         let columns = scenario.behaviours.iter().filter(|it| select(&it.verdicts));
-        columns
-            .map(|it| it.behaviour.as_str())
-            .collect::<Vec<_>>()
-            .join(", ")
+        columns.map(|it| &it.behaviour).join(", ")
     };
     let clean = names(|it| it.clean == it.total());
     let flagged = names(|it| it.flagged > 0);
@@ -82,22 +79,15 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
 
 /// Returns each behaviour's name with a summary of its problems and costs.
 pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
-    let Some((first, others)) = scenario.behaviours.split_first() else {
-        return Vec::new();
-    };
-    let of_first = (
-        first.behaviour.as_str(),
-        format!("{}.", describe_problems(first)),
-    );
-    let others = others.iter().map(|column| {
-        let text = format!(
-            "{}. {}.",
-            describe_problems(column),
-            describe_cost(column, first)
-        );
+    let columns = &scenario.behaviours;
+    let sentences = columns.iter().enumerate().map(|(index, column)| {
+        let mut text = format!("{}.", describe_problems(column));
+        if index > 0 {
+            text += &format!(" {}.", describe_cost(column, &columns[0]));
+        }
         (column.behaviour.as_str(), text)
     });
-    [of_first].into_iter().chain(others).collect()
+    sentences.collect()
 }
 
 fn describe_problems(column: &BehaviourColumn) -> String {

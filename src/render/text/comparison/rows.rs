@@ -134,26 +134,16 @@ pub fn sum(column: &BehaviourColumn, metric: Metric) -> u64 {
 
 /// Returns percentiles of the outages over all clients of all runs.
 fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
-    let mut rows = Vec::new();
-    type Of = fn(&BehaviourColumn) -> DistributionSummary;
-    let kinds: [(&str, Of); 2] = [
-        ("read", |column| column.client_read_outages),
-        ("write", |column| column.client_write_outages),
-    ];
-    for (kind, of) in kinds {
-        for (statistic, pick) in [
-            (
-                "p50",
-                (|spread| spread.p50) as fn(DistributionSummary) -> u64,
-            ),
-            ("p99", |spread| spread.p99),
-        ] {
-            let label = format!("a client's {kind} outage, {statistic}");
-            let outages = columns.iter().map(|column| pick(of(column)));
-            rows.push(ComparisonRow::new(label, MetricUnit::Nanos, outages));
-        }
-    }
-    rows
+    let row = |name: &str, of: fn(&BehaviourColumn) -> u64| {
+        let label = format!("a client's {name}");
+        ComparisonRow::new(label, MetricUnit::Nanos, columns.iter().map(of))
+    };
+    vec![
+        row("read outage, p50", |it| it.client_read_outages.p50),
+        row("read outage, p99", |it| it.client_read_outages.p99),
+        row("write outage, p50", |it| it.client_write_outages.p50),
+        row("write outage, p99", |it| it.client_write_outages.p99),
+    ]
 }
 
 /// Returns each client group's latencies over all runs and, if there are several groups, its
@@ -177,13 +167,11 @@ fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
     for (index, group) in groups.iter().enumerate() {
         for (kind, of) in kinds {
-            let served = |column: &BehaviourColumn| column.groups.get(index).map(of).copied();
-            let all = || {
-                columns
-                    .iter()
-                    .map(|column| served(column).unwrap_or_default())
-            };
-            if all().all(|service| service.latency.count == 0) {
+            let all = columns
+                .iter()
+                .map(|it| it.groups.get(index).map(of).copied());
+            let all: Vec<_> = all.map(Option::unwrap_or_default).collect();
+            if all.iter().all(|service| service.latency.count == 0) {
                 continue;
             }
             let prefix = if several {
@@ -193,7 +181,7 @@ fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
             };
             for (statistic, pick) in latencies.into_iter().chain(several.then_some(outage)) {
                 let label = format!("{prefix}{kind} {statistic}");
-                let values = all().map(|service| pick(&service));
+                let values = all.iter().map(pick);
                 rows.push(ComparisonRow::new(label, MetricUnit::Nanos, values));
             }
         }

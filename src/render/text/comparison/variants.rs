@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use rebound_batch::compare::{
     CompareReport, Metric, SuggestedChange, VariantComparison, VariantEffect, VariantFigure,
     VariantSummary,
@@ -45,23 +46,13 @@ fn name(metric: Metric) -> &'static str {
     column.map_or(metric.words(), |index| HEADS[index])
 }
 
-/// Joins the distinct `names` in their order.
-fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> String {
-    let mut seen = BTreeSet::new();
-    let names: Vec<&str> = names.filter(|name| seen.insert(*name)).collect();
-    names.join(", ")
-}
-
 /// Returns the scenarios, their behaviours and the seeds.
 pub fn title(report: &CompareReport) -> String {
     let columns = report.scenarios.iter().flat_map(|it| &it.behaviours);
-    format!(
-        "{} under {}, seeds {}..{}",
-        distinct(report.scenarios.iter().map(|it| it.scenario.as_str())),
-        distinct(columns.map(|it| it.behaviour.as_str())),
-        report.seeds.from,
-        report.seeds.to
-    )
+    let behaviours = columns.map(|it| &it.behaviour).unique().join(", ");
+    let scenarios = report.scenarios.iter().map(|it| &it.scenario);
+    let scenarios = scenarios.unique().join(", ");
+    format!("{scenarios} under {behaviours}, seeds {}", report.seeds)
 }
 
 /// Returns the explanation of the table.
@@ -168,8 +159,8 @@ pub fn discarded(variants: &VariantComparison) -> Vec<String> {
     let reasons: BTreeSet<&str> = all.clone().map(|it| it.reason.as_str()).collect();
     let sentence = |reason: &str| {
         let changes = all.clone().filter(|it| it.reason == reason);
-        let labels: Vec<&str> = changes.map(|it| it.label.as_str()).collect();
-        format!("Not ranked ({reason}): {}.", labels.join("; "))
+        let labels = changes.map(|it| &it.label).join("; ");
+        format!("Not ranked ({reason}): {labels}.")
     };
     reasons.into_iter().map(sentence).collect()
 }

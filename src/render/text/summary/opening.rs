@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BudgetStop, Cause, CheckId, ClientCounts, ClientGroupReport, Finding, RunReport, StepOutcome,
@@ -66,16 +67,10 @@ impl SummaryOpening {
                 describe_stop(stop)
             ));
         }
-        let mut steps: Vec<&StepSummary> = report.steps.iter().filter(|it| it.failed > 0).collect();
-        steps.sort_by_key(|step| std::cmp::Reverse(step.failed));
         // A step that was never applied matters even if the scenario interrupts it on purpose.
-        steps.extend(
-            report
-                .steps
-                .iter()
-                .filter(|it| it.failed == 0 && it.applied == 0),
-        );
-        caveats.extend(steps.iter().take(EXPLAINED_STEPS).map(|it| step_count(it)));
+        let steps = (report.steps.iter()).filter(|it| it.failed > 0 || it.applied == 0);
+        let steps = steps.sorted_by_key(|step| std::cmp::Reverse(step.failed));
+        caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
         let totals = ImpactTotals {
             figures: SummaryFigures::of_sweep(report),
             groups: &report.groups,
@@ -260,12 +255,7 @@ impl ImpactTotals<'_> {
             return None;
         }
         let chain = self.longest_chain.map_or(&[][..], |finding| &finding.chain);
-        let mut nodes: Vec<&str> = Vec::new();
-        for hop in chain {
-            if !nodes.contains(&hop.what.node.as_str()) {
-                nodes.push(&hop.what.node);
-            }
-        }
+        let nodes: Vec<&str> = chain.iter().map(|hop| &*hop.what.node).unique().collect();
         let place = match (nodes.split_last(), chain) {
             (Some((last, others @ [_, ..])), [first, .., latest]) => format!(
                 " between {} and {last} for {}",

@@ -1,5 +1,6 @@
 //! Warnings about valid scenarios that probably do not simulate what their author meant.
 
+use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{ClientGroupReport, RunReport, WriteCounts};
@@ -68,11 +69,9 @@ pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts
             names.join(", "),
             preset = preset.name,
         );
-        if !names.is_empty() && !warnings.contains(&warning) {
-            warnings.push(warning);
-        }
+        warnings.extend((!names.is_empty()).then_some(warning));
     }
-    warnings
+    warnings.into_iter().unique().collect()
 }
 
 /// Formats one warning for a terminal.
@@ -170,12 +169,8 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
     let own = plan.written["behaviour"].as_str();
     let own =
         own.filter(|_| versions.requested.is_empty() && versions.simulated == [plan.behaviour]);
-    let nodes = plan.written["nodes"]
-        .as_array()
-        .map_or(&[][..], Vec::as_slice);
-    let of_nodes = nodes
-        .iter()
-        .filter_map(|node: &Value| node["behaviour"].as_str());
+    let nodes = plan.written["nodes"].as_array().into_iter().flatten();
+    let of_nodes = nodes.filter_map(|node: &Value| node["behaviour"].as_str());
     let requested = versions.requested.iter().map(|name| name.trim());
     let mut warnings = Vec::new();
     for name in requested.chain(own).chain(of_nodes) {
@@ -199,11 +194,9 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
             "Version {version} is simulated as {simulated}, so differences between them are not \
              modelled. Name \"{simulated}\" to confirm; `rebound behaviours` lists all versions."
         );
-        if !warnings.contains(&warning) {
-            warnings.push(warning);
-        }
+        warnings.push(warning);
     }
-    warnings
+    warnings.into_iter().unique().collect()
 }
 
 /// Returns the policy parameters that decide how a client handles what this group experienced.
