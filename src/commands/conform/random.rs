@@ -19,6 +19,7 @@ use super::report::ConformRun;
 use super::stories::LiveAndModelEvents;
 use super::trial::LiveScenarioTrial;
 use crate::exit::Failure;
+use crate::render::text::table::TextAlign::Left;
 
 /// The number of consecutive runs that must show a difference. A race that real servers
 /// occasionally resolve the other way is not a bug in the model.
@@ -215,8 +216,8 @@ impl MinimalScenario {
     /// Returns the saved file's path, or else the scenario and the events themselves.
     pub fn text(&self) -> String {
         match &self.file {
-            Some(file) => format!("  smallest      {}\n", escape(file)),
-            None => format!("  smallest      {}\n{}", self.scenario, self.stories.text()),
+            Some(file) => field("smallest", &escape(file)),
+            None => field("smallest", &self.scenario.to_string()) + &self.stories.text(),
         }
     }
 
@@ -229,6 +230,11 @@ impl MinimalScenario {
         self.file = Some(path.display().to_string());
         Ok(())
     }
+}
+
+/// Returns one labelled line of a run's details.
+pub fn field(label: &str, value: &str) -> String {
+    format!("  {}{value}\n", Left.pad(label, 14))
 }
 
 /// Returns the names of the observations that differ.

@@ -12,11 +12,13 @@ use serde::Serialize;
 
 use super::hosted::{DefectDetection, DifferenceKind};
 use super::list::UnsupportedPart;
-use super::random::RandomRun;
+use super::random::{RandomRun, field};
 use super::repeated::{RepeatVerdict, RepeatedRuns};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};
+use crate::render::text::table::AlignedTable;
+use crate::render::text::table::TextAlign::Left;
 
 /// The results of all comparisons. The fields are those of [`ConformReport`].
 #[derive(Default)]
@@ -207,14 +209,16 @@ impl ConformReport {
             (&one.label, one.behaviour) == (&other.label, other.behaviour)
         };
         for defects in self.defects.chunk_by(same_model) {
+            let mut table = AlignedTable::new(2, [Left, Left]).min_widths(&[27]);
             for one in defects {
                 let result = match (&one.scenario, &one.row) {
                     (Some(_), _) if out.quiet() => continue,
                     (Some(scenario), Some(row)) => format!("{scenario}, {}", row.what()),
                     _ => out.paint(Style::Warning, "not detected"),
                 };
-                text.push_str(&format!("  {:<28} {result}\n", one.defect));
+                table.push([one.defect, &result]);
             }
+            text += &table.render();
             let detected = defects.iter().filter(|one| one.row.is_some()).count();
             text.push_str(&format!(
                 "{} detects {detected} of {} in {}\n",
@@ -259,28 +263,26 @@ impl ConformRun {
         };
         let mut text = format!("{word}  {}", self.table(all_rows));
         for step in &self.left_out {
-            text.push_str(&format!("  left out      {}: {}\n", step.place, step.why));
+            text += &field("left out", &format!("{}: {}", step.place, step.why));
         }
         for finding in &self.findings {
             let (style, word) = match finding.verdict {
-                LiveVerdict::Confirmed => (Style::Good, "confirmed    "),
-                LiveVerdict::Refuted => (Style::Bad, "REFUTED      "),
-                LiveVerdict::CannotBeJudged => (Style::Warning, "not judged   "),
+                LiveVerdict::Confirmed => (Style::Good, "confirmed"),
+                LiveVerdict::Refuted => (Style::Bad, "REFUTED"),
+                LiveVerdict::CannotBeJudged => (Style::Warning, "not judged"),
             };
-            text.push_str(&format!(
-                "  {} {}\n    model  {}\n    real   {}\n",
-                out.paint(style, word),
-                finding.check.name(),
-                finding.model,
-                finding.seen
-            ));
+            text += &field(&out.paint(style, word), finding.check.name());
+            text += &format!(
+                "    model  {}\n    real   {}\n",
+                finding.model, finding.seen
+            );
         }
         if !self.not_judged.is_empty() {
             let names = self.not_judged.iter().map(|it| &it.place).join(", ");
             text += &format!("  not judged from outside: {names}\n");
         }
         if let Some(recording) = &self.recording {
-            text.push_str(&format!("  recording     {}\n", escape(recording)));
+            text += &field("recording", &escape(recording));
         }
         if let Some(smallest) = self.random.as_ref().and_then(|r| r.smallest.as_ref()) {
             text.push_str(&smallest.text());

@@ -16,6 +16,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::render::text::format::instant;
+use crate::render::text::table::AlignedTable;
+use crate::render::text::table::TextAlign::{Left, Right};
 
 /// The events of one scenario on real servers and in the model.
 #[derive(Serialize, JsonSchema)]
@@ -95,11 +97,11 @@ impl LiveAndModelEvents {
             ("Real servers", &self.real),
             (&format!("The model, seed {}", self.seed), &self.model),
         ] {
-            text.push_str(&format!("\n{title}:\n"));
+            let mut table = AlignedTable::new(0, [Right, Left, Left]).min_widths(&[12]);
             for line in lines {
-                let at = instant(line.at_ns);
-                text.push_str(&format!("{at:>12}  {}  {}\n", line.who, line.words));
+                table.push([&instant(line.at_ns), &line.who, &line.words]);
             }
+            text += &format!("\n{title}:\n{}", table.render());
         }
         text
     }

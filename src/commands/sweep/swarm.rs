@@ -1,5 +1,6 @@
 //! `rebound sweep --swarm`: a coverage-guided search that injects faults and operator commands.
 
+use std::iter::once;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -18,6 +19,8 @@ use crate::output::Output;
 use crate::progress;
 use crate::render::text::format::server_options;
 use crate::render::text::format::{count, grouped, verdict, wrap, wrapped_row};
+use crate::render::text::table::AlignedTable;
+use crate::render::text::table::TextAlign::{Left, Right};
 
 /// The options that apply only with `--swarm`.
 #[derive(Args)]
@@ -157,11 +160,21 @@ fn finds(finds: &[SwarmFinding], arguments: &Arguments, finished: &FinishedSweep
     if finds.is_empty() {
         return String::new();
     }
-    let mut text = format!("\n  {:>8}{:>12}  found\n", "runs", "first seed");
+    let mut table = AlignedTable::new(2, [Right, Right, Left]).min_widths(&[8]);
+    table.push(["runs", "first seed", "found"]);
     for find in finds {
-        let (runs, seed) = (grouped(find.runs), &find.first_seed);
-        text.push_str(&format!("  {runs:>8}{seed:>12}  {}\n", find.same));
-        text.push_str(&wrap(&describe_triggers(&find.ways), &" ".repeat(26)));
+        table.push([
+            grouped(find.runs),
+            find.first_seed.clone(),
+            find.same.to_string(),
+        ]);
+    }
+    let triggers = finds
+        .iter()
+        .map(|find| wrap(&describe_triggers(&find.ways), &" ".repeat(26)));
+    let mut text = "\n".to_owned();
+    for (row, below) in table.lines().zip(once(String::new()).chain(triggers)) {
+        text += &format!("{row}\n{below}");
     }
     text.push('\n');
     match &arguments.swarm.keep {

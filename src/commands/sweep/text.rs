@@ -282,7 +282,7 @@ fn longest_chains(report: &SweepReport) -> String {
         format!("  {}", "█".repeat((length as usize).max(1)))
     });
     let mut text = "\n  the longest chain of each seed\n".to_owned();
-    for (line, bar) in table.render().lines().zip(once(String::new()).chain(bars)) {
+    for (line, bar) in table.lines().zip(once(String::new()).chain(bars)) {
         text += &format!("{line}{bar}\n");
     }
     text

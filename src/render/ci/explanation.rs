@@ -311,7 +311,7 @@ impl FindingExplanation {
         for step in &self.steps {
             table.push([&instant(step.at_ns), &step.who, &step.words]);
         }
-        table.render().lines().map(str::to_owned).collect()
+        table.lines().collect()
     }
 }
 

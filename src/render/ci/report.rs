@@ -13,6 +13,8 @@ use super::location::SourceLocation;
 use super::rule::CiRule;
 use crate::exit::Failure;
 use crate::render::text::format::count;
+use crate::render::text::table::AlignedTable;
+use crate::render::text::table::TextAlign::Left;
 
 /// All cases that a command checked.
 pub struct CiReport {
@@ -320,9 +322,11 @@ impl CiCase {
                 .iter()
                 .map(|reproducer| ("replay", reproducer.replay())),
         );
-        let rows = rows.iter();
-        let rows = rows.map(|(name, value)| format!("{name:<8}  {}", escape(value)));
-        let mut lines: Vec<String> = rows.collect();
+        let mut table = AlignedTable::new(0, [Left, Left]).min_widths(&[8]);
+        for (name, value) in rows {
+            table.push([name, &escape(&value)]);
+        }
+        let mut lines: Vec<String> = table.lines().collect();
         if let (Some(explanation), Some(reproducer)) = (&self.explanation, &self.reproducer) {
             lines.splice(..0, [explanation.headline(), String::new()]);
             let left_out = match explanation.left_out {

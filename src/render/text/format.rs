@@ -17,7 +17,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_view::{ClientState, StoryLine};
 use textwrap::core::display_width;
 
-use super::table::TextAlign::Left;
+use super::table::TextAlign::{Left, Right};
 use crate::output::{Output, Style};
 use crate::render::text::width;
 
@@ -369,22 +369,16 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
     };
     let (node, to) = (widest(|hop| &hop.what.node), widest(|hop| &hop.what.to));
     let line = |hop: &RedirectChainHop| {
-        let mark = if hop.what.bounce {
-            out.paint(Style::Bad, "BOUNCE")
-        } else {
-            "      ".to_owned()
-        };
-        let via = match &hop.what.via {
-            Some(via) => format!("{via:<11}  "),
-            None => String::new(),
-        };
+        let mark = hop.what.bounce.then(|| out.paint(Style::Bad, "BOUNCE"));
+        let mark = Left.pad(&mark.unwrap_or_default(), "BOUNCE".len());
+        let via = (hop.what.via.as_ref()).map_or(String::new(), |via| Left.pad(via, 11) + "  ");
         let route = format!(
             "{} → {}",
             Left.pad(&hop.what.node, node),
             Left.pad(&hop.what.to, to)
         );
-        let (at, belief) = (instant(hop.at_ns), &hop.what.belief);
-        let line = format!("    {at:>12}  {route}  {via}{mark}");
+        let (at, belief) = (Right.pad(&instant(hop.at_ns), 12), &hop.what.belief);
+        let line = format!("    {at}  {route}  {via}{mark}");
         if display_width(&line) + 2 + display_width(belief) > width::text() {
             format!("{}\n{:18}{belief}\n", line.trim_end(), "")
         } else {
@@ -398,7 +392,10 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
     let between = hops.len() - head - tail;
     let mut text: String = hops[..head].iter().map(line).collect();
     let between = grouped(between as u64);
-    text.push_str(&format!("    {:>12}  {between} more hops\n", "…"));
+    text.push_str(&format!(
+        "    {}  {between} more hops\n",
+        Right.pad("…", 12)
+    ));
     text.extend(hops[hops.len() - tail..].iter().map(line));
     text
 }

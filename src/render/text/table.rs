@@ -71,17 +71,24 @@ impl AlignedTable {
         self.render_columns(1..self.widths.len())
     }
 
+    /// Renders all columns, and returns each row without its line break.
+    pub fn lines(&self) -> impl Iterator<Item = String> {
+        (self.rows.iter()).map(|row| self.line(row, 1..self.widths.len()))
+    }
+
     /// Renders the first column, followed by `columns`.
     pub fn render_columns(&self, columns: impl Iterator<Item = usize> + Clone) -> String {
-        let line = |row: &Vec<String>| {
-            let mut line = " ".repeat(self.indent);
-            for column in std::iter::once(0).chain(columns.clone()) {
-                line += &self.aligns[column].pad(&row[column], self.widths[column]);
-                line += &" ".repeat(GAP);
-            }
-            line.trim_end().to_owned() + "\n"
-        };
-        self.rows.iter().map(line).collect()
+        let lines = self.rows.iter().map(|row| self.line(row, columns.clone()));
+        lines.map(|line| line + "\n").collect()
+    }
+
+    fn line(&self, row: &[String], columns: impl Iterator<Item = usize>) -> String {
+        let mut line = " ".repeat(self.indent);
+        for column in std::iter::once(0).chain(columns) {
+            line += &self.aligns[column].pad(&row[column], self.widths[column]);
+            line += &" ".repeat(GAP);
+        }
+        line.trim_end().to_owned()
     }
 
     /// Renders as many tables of at most `max_width` columns as it takes, with the first row in
