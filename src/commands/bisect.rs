@@ -7,10 +7,11 @@ use itertools::Itertools;
 use rebound_batch::bisect::{BehaviourRuns, RuleSwapResult, VersionBoundary};
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Plan, shell_word};
+use rebound_sim::scenario::shell_word;
 
 use crate::arguments::{
-    BehaviourArgument, JobsArgument, SeedRange, check_parser, load_plan, parse_seed_range,
+    BehaviourArgument, JobsArgument, SeedRange, check_parser, check_runnable, load_plan,
+    parse_seed_range,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
@@ -40,7 +41,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let named = arguments.behaviour.find()?;
     let plan = load_plan(&arguments.scenario, &arguments.behaviour.overrides)?;
     let behaviour = named.unwrap_or(plan.behaviour);
-    check_modelled(&plan)?;
+    check_runnable(&plan, behaviour).map_err(|Failure { message, .. }| {
+        Failure::usage(format!(
+            "{message}; bisect runs only the model, but `rebound compare` can run the scenario on \
+             several real builds"
+        ))
+    })?;
     let version = named.map(|it| format!(" --behaviours {}", shell_word(it.name)));
     let suggest = format!(
         "rebound compare {} --suggest{}",
@@ -67,23 +73,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         (None, 0) => Exit::Clean,
         (None, _) => Exit::Inconclusive,
     })
-}
-
-/// Rejects a step or a setting that only real servers have.
-fn check_modelled(plan: &Plan) -> Result<(), Failure> {
-    let unknown = plan
-        .overrides
-        .iter()
-        .find(|it| it.check_modelled().is_err());
-    let setting = unknown.map(|it| format!("--set {}", it.name()));
-    match plan.needs_real_servers().or(setting) {
-        None => Ok(()),
-        Some(place) => Err(Failure::usage(format!(
-            "{}: {place}: the model does not have this, and bisect runs only the model; `rebound \
-             compare` can run the scenario on several real builds",
-            plan.path
-        ))),
-    }
 }
 
 /// Returns the text of the report. `suggest` is the command that looks for an operator's remedies.
