@@ -122,7 +122,7 @@ fn mistakes_get_one_message_each() {
         ),
         (
             &["run", CLEAN, "--behaviour", "memcached"],
-            "behaviours are \"6.2.7\", ",
+            "`rebound behaviours` lists them",
         ),
         (&["sweep", CLEAN], "--seeds"),
         (&["sweep", CLEAN, "--seeds", "9..3"], "did you mean 3..9?"),

@@ -1,7 +1,7 @@
 //! Quoted names and "did you mean" suggestions for error messages.
 
 /// The longest list of valid names that a message prints.
-const SHORT_LIST: usize = 21;
+const SHORT_LIST: usize = 20;
 
 /// The longest text that a message repeats, in characters.
 const LONGEST_TEXT: usize = 80;

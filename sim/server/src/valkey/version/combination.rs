@@ -227,12 +227,12 @@ fn describe_error(name: &str, error: &CombinationError) -> String {
     match error {
         CombinationError::Unknown(part) => {
             let names: Vec<&str> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
-            let problem = no_such("behaviour", "behaviours", part, &names);
-            if part == name {
-                problem
-            } else {
-                format!("behaviour {whole}: {problem} before the remedies")
+            let mut problem = no_such("behaviour", "behaviours", part, &names);
+            if part != name {
+                problem = format!("behaviour {whole}: {problem} before the remedies");
             }
+            // The message omits a long list of names.
+            problem + "; `rebound behaviours` lists them"
         }
         CombinationError::UnknownRemedy(part) => {
             let names: Vec<&str> = Remedy::ALL.into_iter().map(Remedy::name).collect();
