@@ -18,21 +18,30 @@ fn field_after(setting: ConfigSetting) -> Value {
     field(setting.parameter, &config)
 }
 
+/// Keywords that are never drawn. `flush-before-load` needs 8.1, and drawing `on-empty-db` would
+/// change the scenarios of existing seeds.
+const SKIPPED_KEYWORDS: [&str; 2] = ["flush-before-load", "on-empty-db"];
+
 /// Returns valid values that can take effect within a run of a few seconds.
 fn candidates(parameter: Parameter) -> Vec<ConfigSetting> {
     let read = |text: &&str| ConfigSetting::read(parameter, text).ok();
     let unit = read(&"1").map(field_after).unwrap_or_default();
-    let default = field(parameter, &Config::default()).as_u64();
-    let texts: &[&str] = match (unit.as_str(), default) {
+    let default = field(parameter, &Config::default());
+    let texts: &[&str] = match (unit.as_str(), default.as_u64()) {
         (Some("1ms"), _) => &["500", "1000", "2000", "3000"],
         _ if read(&"16kb").is_some() => &["16kb", "64kb"],
         // Limits on the number of connections.
         (_, Some(1_000..)) => &["12", "40"],
         _ => &["yes", "no", "0", "1", "2", "3", "5"],
     };
-    // Keywords, save points and buffer limits, each valid for one parameter.
-    let others = ["always", "swapdb", "nosave", "1 5", "replica 64kb 0 0"];
-    texts.iter().chain(&others).filter_map(read).collect()
+    let is_new = |word: &&&str| {
+        default != **word && !texts.contains(word) && !SKIPPED_KEYWORDS.contains(word)
+    };
+    let keywords = parameter.keywords().iter().filter(is_new);
+    // Shutdown options, save points and buffer limits, each valid for one parameter.
+    let others = ["nosave", "1 5", "replica 64kb 0 0"];
+    let all = texts.iter().chain(keywords).chain(&others);
+    all.filter_map(read).collect()
 }
 
 fn setting(kind: Topology, draw: &mut Draw) -> ConfigSetting {
@@ -89,5 +98,13 @@ mod tests {
             let mut values = candidates(parameter).into_iter().map(field_after);
             assert!(values.any(|value| value != default), "{}", parameter.name());
         }
+    }
+
+    #[test]
+    fn keywords_other_than_the_default_are_drawn_in_a_stable_order() {
+        let texts =
+            |parameter| Vec::from_iter(candidates(parameter).into_iter().map(|it| it.text()));
+        assert_eq!(texts(Parameter::Appendfsync), ["no", "always"]);
+        assert_eq!(texts(Parameter::ReplDisklessLoad), ["swapdb"]);
     }
 }

@@ -408,6 +408,16 @@ impl Parameter {
         self.name().starts_with("cluster-")
     }
 
+    /// Returns the words that the parameter accepts, if its value is one of a list other than `yes`
+    /// and `no`.
+    pub const fn keywords(self) -> &'static [&'static str] {
+        if let ConfigValueSyntax::Keyword(words) = self.syntax() {
+            words
+        } else {
+            &[]
+        }
+    }
+
     /// Returns `true` if `CONFIG SET` refuses the parameter while the server is loading
     /// (`DENY_LOADING_CONFIG`).
     pub(crate) fn is_denied_while_loading(self) -> bool {
