@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_sim::results::{Cause, CheckId};
+use rebound_sim::scenario::parse;
 
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, read, sources};
@@ -13,8 +14,12 @@ const LIBRARY: &str = "reports/scenarios.md";
 fn the_library_page_has_every_scenario() {
     let files = sources("json");
     let files = names(&files, "scenarios/", ".json");
-    // The report shows runs of the model, which cannot perform `send`.
-    let is_modelled = |name: &str| !read(&format!("scenarios/{name}.json")).contains("\"send\":");
+    // The report shows runs of the model.
+    let is_modelled = |name: &str| {
+        let path = format!("scenarios/{name}.json");
+        let plan = parse(&read(&path), &path).expect("a valid scenario");
+        plan.needs_real_servers().is_none()
+    };
     let files = files
         .into_iter()
         .filter(|name| *name != "regressions" && is_modelled(name));
