@@ -90,6 +90,7 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
         "compare own/s --seeds 1",
         "explore own/s",
         "mutate own/s",
+        "bisect own/s",
         "report own/s",
         "report own",
         "check --scenarios own",
@@ -106,6 +107,27 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
     let ended = lab.shell("rebound bisect own/s --set repl-timout=5");
     assert!(ended.stderr.contains("bisect runs only the model"));
     assert_eq!(ended.code, 2);
+}
+
+#[test]
+fn unrelated_yaml_in_a_folder_is_passed_over() {
+    let lab = lab();
+    lab.write("own/compose.yml", "services: {valkey: {image: valkey}}\n");
+    let commands = ["check --scenarios own", "conform --list --scenarios own"];
+    for command in commands {
+        assert!(
+            !lab.shell(&format!("rebound {command}"))
+                .stderr
+                .contains("compose.yml"),
+            "{command}"
+        );
+    }
+    lab.write("own/broken.yml", "name: broken\nnodes: [{name: a}\n");
+    for command in commands {
+        let ended = lab.shell(&format!("rebound {command}"));
+        assert!(ended.stderr.contains("broken.yml:"), "{}", ended.stderr);
+        assert_eq!(ended.code, 2);
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use rebound_batch::check::regression_file;
+use rebound_batch::check::{is_unrelated_file, regression_file};
 use rebound_batch::files;
 use rebound_sim::scenario::{SCENARIO_EXTENSIONS, shell_path};
 
@@ -31,7 +31,7 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         match path.extension().and_then(|extension| extension.to_str()) {
-            _ if files::is_special(&path) => {}
+            _ if files::is_special(&path) || is_unrelated_file(&path) => {}
             Some("html") => pages.extend(read_entry(&path)),
             Some("json") if path == regression_file(folder) => {}
             Some("json") if is_report(&path) => report = report.max(Some(path)),

@@ -23,7 +23,9 @@ pub use execute::CheckTaskResult;
 pub(crate) use expectation::{ExpectationTally, relax_for};
 pub use file::RegressionFile;
 pub use location::FileLocation;
-pub use tasks::{CheckTask, CheckTaskSubject, FileProblem, regression_file, scenario_files};
+pub use tasks::{
+    CheckTask, CheckTaskSubject, FileProblem, is_unrelated_file, regression_file, scenario_files,
+};
 
 #[doc(hidden)]
 pub use crate::compat::check::*;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use rebound_sim::results::Regression;
 use rebound_sim::scenario::{
-    Plan, SCENARIO_EXTENSIONS, behaviour_named, load, load_with_all_errors, quoted, read_text,
+    Plan, SCENARIO_EXTENSIONS, behaviour_named, is_unrelated_yaml, load, load_with_all_errors,
+    quoted, read_text,
 };
 use rebound_sim::valkey::Behaviour;
 
@@ -97,14 +98,25 @@ pub fn regression_file(folder: &Path) -> PathBuf {
     folder.join("regressions.json")
 }
 
-/// Returns the scenario files of a folder, sorted by name.
+/// Returns whether `path` is a YAML file of another tool. A file that cannot be read is not, so that
+/// loading it reports the error.
+pub fn is_unrelated_file(path: &Path) -> bool {
+    let is_yaml = path
+        .extension()
+        .is_some_and(|it| it == "yaml" || it == "yml");
+    is_yaml
+        && read_text(path).is_ok_and(|text| is_unrelated_yaml(text.trim_start_matches('\u{feff}')))
+}
+
+/// Returns the scenario files of a folder, sorted by name. It passes over
+/// [unrelated YAML files](is_unrelated_file).
 ///
 /// # Errors
 /// If the folder cannot be read.
 pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     let found = files::list(folder, &SCENARIO_EXTENSIONS);
     let mut found = found.map_err(|error| Error::Input(error.to_string()))?;
-    found.retain(|path| !path.ends_with("regressions.json"));
+    found.retain(|path| !path.ends_with("regressions.json") && !is_unrelated_file(path));
     Ok(found)
 }
 

@@ -60,7 +60,9 @@ pub use rebound_server::text::{
 pub use replay_command::{replay_command, scenario_arguments};
 pub use resolve::{MAX_NODES, server_config_refusal};
 pub use schema::schema;
-pub use syntax::{SCENARIO_EXTENSIONS, decode_text, position_of, resembles_scenario};
+pub use syntax::{
+    SCENARIO_EXTENSIONS, decode_text, is_unrelated_yaml, position_of, resembles_scenario,
+};
 pub use zones::{ZoneId, ZoneLayout};
 
 #[cfg(test)]

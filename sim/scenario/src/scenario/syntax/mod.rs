@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::error::FieldError;
 use super::json_path::{join, split_index, strip_key};
-use rebound_server::text::quoted;
+use rebound_server::text::{nearest, quoted};
 
 pub use encoding::decode_text;
 pub(super) use yaml::plain_scalar;
@@ -185,9 +185,77 @@ pub fn resembles_scenario(text: &str) -> bool {
     !has("schema") && (has("nodes") || has("cluster") || has("clients"))
 }
 
+/// The top-level fields that only a scenario is likely to have.
+const DISTINCTIVE_FIELDS: [&str; 7] = [
+    "nodes",
+    "clients",
+    "timeline",
+    "phases",
+    "expect",
+    "behaviour",
+    "behavior",
+];
+
+/// Returns whether a YAML text clearly belongs to another tool, like a Compose file, a workflow or a
+/// Kubernetes manifest. A scenario with a mistake, even one of syntax, does not.
+pub fn is_unrelated_yaml(text: &str) -> bool {
+    let root = parse(text, ".yaml").map(|root| root.content);
+    let keys: Vec<&str> = match &root {
+        Ok(SyntaxContent::Object(fields)) => fields.iter().map(|field| &*field.key).collect(),
+        Ok(_) => Vec::new(),
+        Err(_) => outer_keys(text),
+    };
+    let has = |key: &&str| keys.contains(key);
+    // `name` and `nodes` are the required fields, so one of them survives a single typo.
+    let is_misspelt = |key: &&str| nearest(key, &["nodes"]).is_some();
+    let is_named_scenario = has(&"name") && (keys.len() == 1 || keys.iter().any(is_misspelt));
+    has(&"apiVersion") || !(is_named_scenario || DISTINCTIVE_FIELDS.iter().any(has))
+}
+
+/// Guesses the top-level keys of a malformed text: those of the least indented lines, or all keys if
+/// it is in flow style.
+fn outer_keys(text: &str) -> Vec<&str> {
+    let lines = text
+        .lines()
+        .filter(|line| line.contains(':') && !line.trim_start().starts_with('#'));
+    let indent = |line: &&str| line.len() - line.trim_start().len();
+    let least = lines.clone().map(|line| indent(&line)).min();
+    let is_flow = text.trim_start().starts_with('{');
+    let outer = lines.filter(|line| is_flow || Some(indent(line)) == least);
+    let members = outer.flat_map(|line| line.split(move |c| is_flow && "{,".contains(c)));
+    let keys = members.filter_map(|member| Some(member.split_once(':')?.0));
+    keys.map(|key| key.trim().trim_matches(['"', '\'']))
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_files_of_other_tools_are_unrelated() {
+        for text in [
+            "",
+            "- hosts: all\n",
+            "name: CI\non: push\njobs: {test: {clients: 1}}\n",
+            "apiVersion: kind.x-k8s.io/v1alpha4\nnodes: [{role: worker}]\n",
+            "kind: Service\n---\nkind: Pod\n",
+            "valkey:\n  nodes: {{ .Values.count }\n",
+        ] {
+            assert!(is_unrelated_yaml(text), "{text}");
+        }
+        for text in [
+            "name: a\nnodes: [{name: a}]\n",
+            "name: a\n",
+            "nmae: a\nnodes: []\n",
+            "name: a\nnode: [{name: a}]\n",
+            "name: a\ntimeline: []\n",
+            "# A drill.\nname: a\nnodes: [{name: a}\n",
+            "{\"name\": \"a\", \"nodes\": [\n",
+        ] {
+            assert!(!is_unrelated_yaml(text), "{text}");
+        }
+    }
 
     #[test]
     fn a_missing_path_resolves_to_its_nearest_ancestor() {
