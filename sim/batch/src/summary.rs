@@ -1,4 +1,4 @@
-//! The story of a run, in full or summarised.
+//! The description of a run's events, in full or in ten lines.
 
 use rebound_sim::results::Finding;
 use rebound_view::{StoryFilter, StoryKind, StoryLine, StorySink};

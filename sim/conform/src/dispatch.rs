@@ -1,4 +1,4 @@
-//! The entry point that selects the comparator for a recording.
+//! The entry point that compares a recording of real servers with the model, by kind of deployment.
 
 use rebound_sim::scenario::truncate;
 use rebound_sim::valkey::Behaviour;

@@ -1,4 +1,4 @@
-//! Positional schedules, which list each stream's values in the order in which they were used.
+//! An older format of recorded random choices, which lists each stream's values in order of use.
 //!
 //! A position means nothing without the run that made the draws. So a positional schedule is
 //! converted to named choices by running it once and recording them.

@@ -1,4 +1,4 @@
-//! The bounds of an exploration.
+//! The model checker's bounds on clients, commands and faults.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

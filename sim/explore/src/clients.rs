@@ -1,4 +1,4 @@
-//! The client side of a transition.
+//! The clients' part in a state transition of the model checker.
 
 use rebound_engine::Duration;
 use rebound_net::{ConnectFailure, HostId};

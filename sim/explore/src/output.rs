@@ -1,4 +1,4 @@
-//! The scenario for a timed interleaving.
+//! The scenario file that reproduces a counterexample of the model checker.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::CheckId;

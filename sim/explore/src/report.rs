@@ -1,4 +1,4 @@
-//! The report of an exploration.
+//! The report of the model checker: its bounds, and a verdict for each check.
 
 use rebound_sim::results::CheckId;
 use schemars::JsonSchema;

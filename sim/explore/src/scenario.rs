@@ -1,4 +1,4 @@
-//! The untimed view of a scenario, shared by all states of an exploration.
+//! A scenario without its times, as the model checker uses it.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The steps of an interleaving.
+//! The steps from which the model checker builds interleavings.
 
 use rebound_sim::valkey::NodeId;
 

@@ -1,5 +1,5 @@
-//! Random configuration for hosted scenarios. The keys come from the server's table of parameters,
-//! so a new one is covered as soon as it exists.
+//! Random server configuration for scenarios that also run on real servers. The keys come from the
+//! server's table of parameters, so a new one is covered as soon as it exists.
 
 use rebound_sim::valkey::{Config, ConfigSetting, Parameter};
 use serde_json::{Map, Value, json};

@@ -1,4 +1,4 @@
-//! A simple scenario minimiser for slow or flaky oracles.
+//! A simple scenario minimiser, for failures that are slow or flaky to reproduce.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Conditions that independent random choices would hardly ever produce, added to hosted scenarios.
+//! Rare conditions, such as simultaneous resyncs, added to random scenarios for real servers.
 
 use rebound_sim::valkey::{Behaviour, HASH_SLOTS};
 use serde_json::{Value, json};

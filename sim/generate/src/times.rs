@@ -1,4 +1,4 @@
-//! Random phase boundaries.
+//! Random end times for the faults, the load and the recovery of a run.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! The values of an object's keys, in each state of a search.
+//! The values of all keys in each state of the linearizability search.
 //!
 //! States differ in few keys, however many the object has. So one base holds every key's value, and
 //! a state lists only its differences from the base.

@@ -1,4 +1,4 @@
-//! The values that uncompleted operations observe.
+//! The values that the operations not yet linearized have read.
 //!
 //! All other values are equivalent, so the search merges them. This matters for concurrent appends,
 //! most of whose orders are never read.

@@ -1,4 +1,4 @@
-//! The state of nodes that some checks need and that the trace lacks.
+//! The final state of nodes, for the checks that cannot derive it from the trace.
 //!
 //! The world reads it from the model's servers, and `rebound-host` asks real ones. Both only collect
 //! facts, so one check judges both.

@@ -1,4 +1,4 @@
-//! The memory layout and constants that the simulator and the guest share.
+//! The memory layout and constants that the simulator shares with the preloaded library.
 //!
 //! A guest thread stores a system call in [`SharedMemoryLayout`], wakes the simulator and sleeps
 //! until it gets the result. Two caches reduce a turn of the event loop to one such round trip:

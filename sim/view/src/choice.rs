@@ -1,4 +1,4 @@
-//! Descriptions of the random choices in a schedule.
+//! Descriptions of a run's recorded random choices.
 
 use rebound_engine::{ChoiceName, ChoiceValue};
 

@@ -1,4 +1,4 @@
-//! The clients of the scenario: their preset, their number and their pace.
+//! The clients of the scenario that `init` writes: their library, number and request rate.
 
 use rebound_sim::client::{ClientLibraryPreset, PRESETS, preset};
 use rebound_sim::scenario::{hint, quoted};

@@ -1,4 +1,4 @@
-//! The combined content of all inputs.
+//! A deployment, as the input files of `init` describe it together.
 
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{MONITORED, no_such, quoted};

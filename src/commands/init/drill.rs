@@ -1,4 +1,4 @@
-//! The steps of each drill, and the time that they need.
+//! The timeline of each failover drill that `init` offers, and the time that it needs.
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};

@@ -1,4 +1,4 @@
-//! Assembly of the scenario document.
+//! Assembly of the scenario that `init` writes.
 //!
 //! The servers and clients are loaded as a scenario of their own first. The drill and the phases
 //! then follow from that plan, with all defaults and overrides applied.

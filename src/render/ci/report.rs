@@ -1,4 +1,4 @@
-//! The format-neutral result that commands build and the CI formats render.
+//! The test cases of a command, from which every CI format is rendered.
 
 use std::path::Path;
 

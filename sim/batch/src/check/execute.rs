@@ -1,4 +1,4 @@
-//! Execution of a check task.
+//! Execution of one regression seed or one expectation of `rebound check`.
 
 use std::path::Path;
 use std::sync::Arc;

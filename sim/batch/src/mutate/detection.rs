@@ -1,4 +1,4 @@
-//! Comparison of a mutant's runs with those of the unmodified model.
+//! Mutation testing of one scenario: its runs with an injected bug against those without.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! A test of whether a run distinguishes a mutant from the unmodified model.
+//! A test of whether an injected bug changes the findings of a run.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

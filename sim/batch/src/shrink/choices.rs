@@ -1,4 +1,5 @@
-//! Edits of a schedule: resetting random choices to their defaults, and simplifying their values.
+//! Edits of a run's recorded random choices: resetting random choices to their defaults, and
+//! simplifying their values.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! The size of a run.
+//! The size of a run, by which minimisation is measured.
 
 use rebound_sim::results::RunReport;
 use schemars::JsonSchema;

@@ -1,4 +1,4 @@
-//! The findings of a fault search, each with its minimal trigger sets.
+//! The findings of a fault search, each with the minimal sets of faults that trigger it.
 //!
 //! Trigger sets are kept separate because an obvious one would hide the others: an operator who
 //! promotes a replica causes two primaries, but so does one broken connection.

@@ -1,4 +1,4 @@
-//! Trials and their minimisation.
+//! The input of one run of a fault search, and the removal of faults that it does not need.
 
 use rebound_generate::swarm::FaultInjection;
 

@@ -1,4 +1,4 @@
-//! A wrapper for indexes and caches that are not part of a client's identity.
+//! A wrapper that leaves indexes and caches out of the hash of a client's state.
 
 use std::hash::{Hash, Hasher};
 

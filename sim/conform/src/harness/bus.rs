@@ -1,4 +1,4 @@
-//! The harness's cluster bus, with a fixed delay and partitions.
+//! The cluster bus of the test harness, with a fixed delay and partitions.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Assembly of a recording's `op` lines from the clients' trace events.
+//! Conversion of the clients' trace events to the command (`op`) lines of a recording.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

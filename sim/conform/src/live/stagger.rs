@@ -1,4 +1,4 @@
-//! Staggered start times for the servers of a live run.
+//! Staggered start times for real servers, so that their crons are out of phase.
 //!
 //! A real server's cron counts from its start. Servers that started together would tick together,
 //! at the same scenario times in every run, whereas the model's servers have random cron phases.

@@ -1,4 +1,4 @@
-//! Verdicts on the model's findings, based on a live run.
+//! Confirmation or refutation of the model's findings by a run on real servers.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The plan that both sides of a comparison run.
+//! A scenario, adjusted so that the model and real servers can both run it.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The stopping rule, which spends real runs only where the samples look different.
+//! The sequential test that decides how many runs of real servers a comparison needs.
 //!
 //! The test has stages of fixed sizes, and each stage gets an equal part of the level. It stops at
 //! the first stage with a difference, or without a reason to continue. Stopping without a

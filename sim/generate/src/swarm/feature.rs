@@ -1,4 +1,4 @@
-//! The kinds of injection.
+//! The kinds of fault and operator command that the fault search injects.
 
 use rebound_sim::scenario::Plan;
 use strum::{EnumIter, IntoEnumIterator};

@@ -1,4 +1,4 @@
-//! Injections and their conversion to timeline items and client groups.
+//! An injected fault or command, and its conversion to timeline items and client groups.
 
 use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;

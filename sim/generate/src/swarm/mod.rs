@@ -1,4 +1,4 @@
-//! Random injections for the fault search.
+//! Random faults and operator commands for the fault search.
 //!
 //! A run adds a few [`FaultInjection`]s, each of one [`SwarmFaultKind`]. They are aimed at a [`StableRoleInterval`] of an
 //! earlier run, or placed without feedback ([`InjectionTiming`]).

@@ -1,4 +1,4 @@
-//! Scenes, the intervals of a run at which injections are aimed, and the choice of target nodes.
+//! Scenes: intervals of a run with stable roles, and the nodes that a fault targets in them.
 
 use rebound_engine::Time;
 use rebound_sim::scenario::{Plan, StepTiming};

@@ -1,4 +1,4 @@
-//! The actions that make up an injection of each feature.
+//! The scenario actions that make up each kind of injected fault or operator command.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{AddressBook, HASH_SLOTS, HashSlot, NodeId, Persistence};

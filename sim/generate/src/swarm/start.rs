@@ -1,4 +1,4 @@
-//! The start of an injection: a time or a trigger.
+//! The start of an injected fault: a time, or a trigger such as a promotion.
 
 use rebound_sim::scenario::{Plan, StepTiming, Trigger, TriggerMessage};
 use rebound_sim::sentinel::SentinelEvent;

@@ -1,4 +1,5 @@
-//! The configuration files of hosted servers, and the scenarios that they cannot express.
+//! The configuration files of real servers in virtual time, and the scenarios that they cannot
+//! express.
 
 use rebound_engine::Duration;
 use rebound_sim::real::simulated_ip;

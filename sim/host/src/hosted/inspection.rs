@@ -1,4 +1,4 @@
-//! Collects the facts of [`rebound_sim::inspection`] from real nodes at the end of a run.
+//! Collection of the real nodes' final state for the checks ([`rebound_sim::inspection`]).
 
 use rebound_sim::inspection::{DataComparison, SlotListing, SlotView};
 use rebound_sim::real::{Context, Effect, FinalNodeState, ServerError};

@@ -1,4 +1,4 @@
-//! One turn of a real server: running it, observing it, and turning its output into effects.
+//! One event-loop iteration of a real server: running it, observing it, and routing its output.
 //!
 //! Observation uses only the server's own commands, on a loopback connection. Any change of role,
 //! link or failover state writes a log line, so after a turn that has logged, the server runs one

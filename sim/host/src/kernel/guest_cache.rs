@@ -1,4 +1,4 @@
-//! The state in shared memory that lets the guest serve frequent calls without the simulator.
+//! The shared memory from which the preloaded library serves frequent system calls by itself.
 //!
 //! A call has the same result with and without the cache, so the cache never changes a trace.
 

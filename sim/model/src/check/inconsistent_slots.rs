@@ -1,4 +1,4 @@
-//! `inconsistent-slots`: the nodes of a cluster at rest disagree on the owner of a slot, or do not
+//! `inconsistent-slots`: the nodes of a settled cluster disagree on the owner of a slot, or do not
 //! report it to clients.
 
 use std::collections::BTreeSet;

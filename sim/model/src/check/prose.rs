@@ -1,4 +1,4 @@
-//! Phrases that several findings share.
+//! Phrases that the explanations of several checks share.
 
 /// Joins names as `a`, `a and b`, or `a, b and c`.
 pub(super) fn join_with_and<S: AsRef<str>>(names: &[S]) -> String {

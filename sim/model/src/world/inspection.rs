@@ -1,4 +1,4 @@
-//! Collects the facts of [`crate::inspection`] from the world's nodes.
+//! Collection of the nodes' final state for the checks ([`crate::inspection`]).
 
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;

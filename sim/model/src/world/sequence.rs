@@ -1,4 +1,4 @@
-//! Steps that follow one another, and the states that they wait for.
+//! Timeline steps that run one after another, and the node states that they wait for.
 //!
 //! A waiting step polls, as a readiness probe does. The states are derived from trace events, so
 //! they mean the same for modelled and real servers.

@@ -1,4 +1,4 @@
-//! The libc functions that the guest overrides.
+//! The libc functions that the preloaded library overrides.
 //!
 //! The clock functions must be overridden, because libc serves them from the vDSO, which seccomp
 //! cannot see. The others are overridden only because a direct call is faster than a trap.

@@ -1,4 +1,4 @@
-//! The running totals of a sweep: sums, extremes and a few notable seeds.
+//! The running totals of a sweep: sums, extremes and the worst seeds.
 //!
 //! A tally takes the same memory for a thousand runs as for a billion. Merging is commutative and
 //! associative, so threads may share the work in any way.

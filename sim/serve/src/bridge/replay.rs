@@ -1,4 +1,4 @@
-//! The replay of recorded steps, on its own or as the real clients of a plan.
+//! Replay of the recorded actions of real clients.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Extraction of attempts from a transcript. An attempt is one sending of an application's command.
+//! Extraction of each sending of an application's command (an attempt) from the traffic. An attempt
+//! is one sending of an application's command.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

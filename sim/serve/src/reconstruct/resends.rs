@@ -1,4 +1,4 @@
-//! Grouping of attempts into the application's commands.
+//! Recognition of retries, which groups a real client's requests into application commands.
 //!
 //! The protocol does not mark a resend, so this is a heuristic: the same arguments from the same
 //! client after a failure count as one.

@@ -1,4 +1,4 @@
-//! A finished session, and its conversion to a plan that runs like any other.
+//! A finished session with real clients, and its conversion to a plan that runs like any other.
 
 mod file;
 

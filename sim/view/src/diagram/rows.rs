@@ -1,4 +1,4 @@
-//! Layout of condensed entries as rows and columns.
+//! Layout of a sequence diagram's entries as rows and columns.
 
 use super::builder::{DiagramBuilder, DiagramEntryContent};
 use super::columns::columns;

@@ -1,4 +1,4 @@
-//! Folding rules that keep a story short. They work while the run streams by.
+//! Folding of repeated events, which keeps a replay short. They work while the run streams by.
 //!
 //! - A command's lines are deferred until another line is shown. If the command is served quickly
 //!   before that, it is only counted.

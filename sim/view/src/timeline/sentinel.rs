@@ -1,4 +1,4 @@
-//! The bands of a Sentinel's lane.
+//! A Sentinel's states over time, as bands on the timeline.
 
 use super::data::StateBandKind;
 use rebound_sim::scenario::DisplayNames;

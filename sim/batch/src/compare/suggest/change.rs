@@ -1,4 +1,4 @@
-//! A candidate change, and its application to a scenario.
+//! A change that `compare --suggest` tries, and its application to a scenario.
 
 use std::sync::Arc;
 

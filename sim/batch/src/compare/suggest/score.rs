@@ -1,4 +1,4 @@
-//! The score by which changes are ranked.
+//! The score by which `compare --suggest` ranks changes: weighted reductions of metrics.
 
 use rebound_engine::Duration;
 

@@ -1,4 +1,4 @@
-//! The accumulated runs of one variant, and their statistics.
+//! The accumulated runs of one variant of a scenario, and their statistics.
 
 use std::collections::BTreeMap;
 

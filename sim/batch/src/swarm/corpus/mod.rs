@@ -1,4 +1,4 @@
-//! The corpus: the abstract states that a search has reached, a run that entries to each, and the
+//! The fuzzer's corpus: the abstract states that it has reached, a run that leads to each, and the
 //! injections tried there.
 //!
 //! A trial returns to a state by repeating the run that reached it, then injects something not yet

@@ -1,4 +1,4 @@
-//! The coverage points that a scenario can reach in principle.
+//! The set of coverage points that a fault search can reach in a given scenario.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::FaultKind;

@@ -1,4 +1,5 @@
-//! The three dimensions of a coverage point, and their dense numbering for the bit set.
+//! Coverage points of a fault search (event, failover phase, message in flight), and their
+//! numbering.
 
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{Gate, Role};

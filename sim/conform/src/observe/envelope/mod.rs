@@ -1,5 +1,5 @@
-//! The envelope of a scenario's model runs over many seeds, and the test of whether a live run lies
-//! within it.
+//! The range of behaviour (envelope) of a scenario's model runs over many seeds, and the test of
+//! whether a live run lies within it.
 //!
 //! Real servers cannot be seeded, so a live run never equals a model run. Instead, everything that
 //! it shows must occur in some model run, and it must show everything that occurs clearly in all of

@@ -1,4 +1,4 @@
-//! Validation of single values.
+//! Range checks of a scenario's single values.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};

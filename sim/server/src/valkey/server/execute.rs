@@ -1,4 +1,4 @@
-//! Execution of commands that have passed every gate.
+//! Execution of commands that have passed the checks of `processCommand`.
 
 use super::client::BlockingOperation;
 use super::keys::milliseconds;

@@ -1,4 +1,4 @@
-//! Invariants that hold between a server's turns.
+//! Invariants that hold between the iterations of a server's event loop.
 //!
 //! They are checked in release builds too. A violation is a bug in the model, so it panics rather
 //! than producing a false finding.

@@ -1,4 +1,4 @@
-//! Side tables for message payloads, and the constructor of [`EventLoopTurn`].
+//! Side tables for message payloads, and the context of an event-loop turn ([`EventLoopTurn`]).
 
 use super::{ClusterBusPackets, Effect, EventLoopTurn, RandomSource, Snapshots};
 use crate::valkey::{

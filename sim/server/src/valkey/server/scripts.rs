@@ -1,4 +1,4 @@
-//! Execution of scripts and functions that have passed the gates.
+//! Execution of scripts and functions that have passed the checks of `processCommand`.
 
 use super::{ConnSlot, EventLoopTurn, Server};
 use crate::valkey::{ErrorKind, ErrorWording, ReplOp, Reply, Script};

@@ -1,4 +1,4 @@
-//! Storage for the snapshots that full resyncs and slot migrations send.
+//! Storage for the RDB snapshots that full resyncs and slot migrations send.
 
 use crate::valkey::{BaseVersion, Dataset, SnapshotId};
 

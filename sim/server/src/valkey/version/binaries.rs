@@ -1,4 +1,4 @@
-//! Behaviours that stand for real binaries.
+//! Real server binaries, in the form of a [`Behaviour`](super::Behaviour) that a run can select.
 
 use std::any::Any;
 use std::fmt::Debug;

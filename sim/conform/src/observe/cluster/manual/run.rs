@@ -1,4 +1,4 @@
-//! The facts of a manual cluster failover, in one form for recordings and model runs.
+//! The observations of a manual cluster failover, in one form for recordings and model runs.
 
 use rebound_sim::valkey::ClusterFailover;
 
