@@ -127,7 +127,7 @@ fn read(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
 }
 
 /// The fields of a JSON object. Their values are skipped, and take no memory.
-type FieldNames = BTreeMap<String, IgnoredAny>;
+type JsonFieldNames = BTreeMap<String, IgnoredAny>;
 
 /// The field that names the format of a JSON document.
 #[derive(Deserialize)]
@@ -147,7 +147,7 @@ fn recognise(bytes: &[u8]) -> Result<ReportInput, String> {
         let value = serde_json::from_slice(bytes).map_err(syntax_error)?;
         return Err(format!("has {}: {EXPECTED}", describe_type(&value)));
     }
-    let object: FieldNames = serde_json::from_slice(bytes).map_err(syntax_error)?;
+    let object: JsonFieldNames = serde_json::from_slice(bytes).map_err(syntax_error)?;
     let header: SchemaField = serde_json::from_slice(bytes).map_err(syntax_error)?;
     match &header.schema {
         Some(Value::String(schema)) => parse_by_schema(bytes, schema),
@@ -233,7 +233,7 @@ fn parse(bytes: &[u8], kind: ReportDocumentKind) -> Result<ReportDocument, Strin
 
 /// Returns a sweep's report without the fields of `--timing`, if it has them.
 fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
-    let names: FieldNames = serde_json::from_slice(bytes).ok()?;
+    let names: JsonFieldNames = serde_json::from_slice(bytes).ok()?;
     names.get("wall_ns")?;
     let mut report: Value = serde_json::from_slice(bytes).ok()?;
     let fields = report.as_object_mut()?;
@@ -257,7 +257,7 @@ fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: ReportDocumentKind) -> R
 
 fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error) -> String {
     // `replay --format json` prints a sequence of values.
-    let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<FieldNames>();
+    let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<JsonFieldNames>();
     let first = values.next().and_then(Result::ok);
     if let Some(first) = &first
         && first.contains_key("words")

@@ -340,9 +340,9 @@ fn findings(out: &Output, report: &RunReport) -> String {
 
 /// Returns a finding's heading and its explanation, after a blank line.
 pub fn explain(out: &Output, finding: &Finding) -> String {
-    let who: String = affected(finding).map(|part| format!(", {part}")).collect();
+    let subjects: String = affected(finding).map(|part| format!(", {part}")).collect();
     format!(
-        "\n{} at {}{who}\n{}",
+        "\n{} at {}{subjects}\n{}",
         out.paint(Style::Bold, finding.check.name()),
         instant(finding.at_ns),
         paragraph(&finding.why, "  ")

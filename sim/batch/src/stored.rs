@@ -47,7 +47,7 @@ pub struct StoredSweep {
 
 /// Looks up a checkpoint's scenario. `Ok(None)` gives a report without `not_compared`, the one
 /// field that needs the scenario.
-pub type FindScenario<'a> = &'a dyn Fn(ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error>;
+pub type ScenarioLookup<'a> = &'a dyn Fn(ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error>;
 
 /// Returns whether `path` is a regular file with the schema of a checkpoint.
 pub fn is_checkpoint(path: &Path) -> bool {
@@ -60,7 +60,7 @@ pub fn is_checkpoint(path: &Path) -> bool {
 ///
 /// # Errors
 /// If the file is not a checkpoint or is damaged, or `find` fails.
-pub fn inspect(path: &Path, find: FindScenario<'_>) -> Result<CheckpointReport, Error> {
+pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<CheckpointReport, Error> {
     let file = CheckpointFile::to_report(path);
     if is_sweep(path)? {
         return report_sweep(&file.load()?, find);
@@ -81,7 +81,7 @@ pub fn inspect(path: &Path, find: FindScenario<'_>) -> Result<CheckpointReport, 
 pub fn combine(
     files: &[PathBuf],
     out: Option<&Path>,
-    find: FindScenario<'_>,
+    find: ScenarioLookup<'_>,
 ) -> Result<CheckpointReport, Error> {
     let Some(first) = files.first() else {
         return Err(Error::Input("expected results to merge".to_owned()));
@@ -110,7 +110,7 @@ fn merge_and_report<T: CheckpointedJobState>(
 
 fn report_sweep(
     saved: &Checkpoint<SavedSweep>,
-    find: FindScenario<'_>,
+    find: ScenarioLookup<'_>,
 ) -> Result<CheckpointReport, Error> {
     let (file, state) = (&saved.file, &saved.state);
     let behaviour = Behaviour::of_results(&state.behaviour).map_err(|why| file.refusal(&why))?;
@@ -127,7 +127,7 @@ fn report_sweep(
 
 fn report_comparison(
     saved: &Checkpoint<SavedComparisons>,
-    find: FindScenario<'_>,
+    find: ScenarioLookup<'_>,
 ) -> Result<CheckpointReport, Error> {
     let (file, state) = (&saved.file, &saved.state);
     let behaviours = state

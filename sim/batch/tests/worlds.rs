@@ -60,7 +60,7 @@ impl Judge {
 }
 
 /// Runs a scenario's seeds individually, in every supported way.
-fn one_by_one(judge: &mut Judge, plan: &Arc<Plan>) {
+fn run_sequentially(judge: &mut Judge, plan: &Arc<Plan>) {
     let mut used = fresh(plan);
     for seed in (0..SEEDS).chain((0..SEEDS).rev()) {
         judge.same("in a used world", seed, &used.run(seed, &mut NoTrace));
@@ -134,7 +134,7 @@ fn a_seed_has_one_run_in_every_world() {
             alone: alone.collect(),
             pairs: 0,
         };
-        one_by_one(&mut judge, &plan);
+        run_sequentially(&mut judge, &plan);
         as_sweeps(&mut judge, &plan);
         pairs += judge.pairs;
     }

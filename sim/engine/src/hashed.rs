@@ -146,7 +146,7 @@ macro_rules! hashed {
             #[inline(always)]
             fn put(&self, bytes: &mut $crate::HashedBytes, at: usize) -> usize {
                 #[repr(u8)]
-                enum Number {
+                enum VariantIndex {
                     $($Variant,)*
                 }
                 match self {
@@ -155,7 +155,7 @@ macro_rules! hashed {
                             $(($($at),*))?
                             $({ $($field,)* $($($left: _),*)? })?
                         => {
-                            let at = $crate::Hashed::put(&(Number::$Variant as u8), bytes, at);
+                            let at = $crate::Hashed::put(&(VariantIndex::$Variant as u8), bytes, at);
                             $($(let at = $crate::Hashed::put($at, bytes, at);)*)?
                             $($(let at = $crate::Hashed::put($field, bytes, at);)*)?
                             at
@@ -165,8 +165,8 @@ macro_rules! hashed {
             }
 
             fn any(draw: $crate::HashedDraw<'_>) -> Self {
-                type Make<T> = fn($crate::HashedDraw<'_>) -> T;
-                let makes: &[Make<Self>] = &[$(
+                type VariantGenerator<T> = fn($crate::HashedDraw<'_>) -> T;
+                let makes: &[VariantGenerator<Self>] = &[$(
                     |_draw| {
                         $Type::$Variant
                             $(($({ let $at = $crate::Hashed::any(_draw); $at }),*))?

@@ -44,7 +44,7 @@ struct QueueEntry<E> {
 }
 
 /// The time, order and index of an entry in the heap.
-type Due = Reverse<(Time, u64, ListIndex)>;
+type TimerHeapEntry = Reverse<(Time, u64, ListIndex)>;
 
 /// A priority queue ordered by (time, tie, insertion number).
 ///
@@ -57,7 +57,7 @@ pub struct EventQueue<E> {
     /// A time after all of `ahead`. An event at or after it cannot precede them.
     horizon: Time,
     /// The other entries up to the end of the current tick.
-    due: BinaryHeap<Due>,
+    due: BinaryHeap<TimerHeapEntry>,
     /// All later entries. Each bucket is unordered, and entirely earlier than the next.
     buckets: Box<[ListIndex; BUCKETS]>,
     /// One bit per occupied bucket.
@@ -325,7 +325,7 @@ impl<E: Copy> EventQueue<E> {
 
     /// Returns the bytes that `pending` events take if all are due at once.
     pub(crate) fn memory(pending: usize) -> u64 {
-        ListArena::<QueueEntry<E>>::memory(pending) + memory::of_list::<Due>(pending)
+        ListArena::<QueueEntry<E>>::memory(pending) + memory::of_list::<TimerHeapEntry>(pending)
     }
 
     /// Returns the number of pending events.

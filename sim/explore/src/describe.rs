@@ -8,13 +8,13 @@ use rebound_sim::client::ClientId;
 use rebound_sim::trace::{Event, Record};
 use rebound_view::{RunState, render_line};
 
-use crate::model::Exploration;
+use crate::model::ScenarioStateSpace;
 use crate::scenario::{ScriptedStep, UntimedScenario};
 use crate::state::SystemState;
 use crate::step::SearchStep;
 use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
 
-impl Exploration {
+impl ScenarioStateSpace {
     /// Describes each step in one line, skipping handshake messages.
     pub(crate) fn describe_steps(&self, steps: &[SearchStep]) -> Vec<String> {
         let mut state = self.first();

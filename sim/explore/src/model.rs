@@ -18,7 +18,7 @@ use crate::violations::{CHECKS, ViolatedChecks};
 use crate::wire::{ConnectionDirection, ExploredConnection};
 
 /// The state space of a scenario within bounds.
-pub(crate) struct Exploration {
+pub(crate) struct ScenarioStateSpace {
     pub scenario: UntimedScenario,
     scratch: Mutex<TransitionBuffers>,
     /// A bit for each check whose first violation has been reported.
@@ -32,7 +32,7 @@ pub(crate) struct Exploration {
     widths: Mutex<Vec<u64>>,
 }
 
-impl Exploration {
+impl ScenarioStateSpace {
     /// Creates the model. The search ends once `halt` is set, which the model itself does after
     /// `most` states.
     pub(crate) fn new(
@@ -40,8 +40,8 @@ impl Exploration {
         checks: &[CheckId],
         halt: &Arc<AtomicBool>,
         most: u64,
-    ) -> Exploration {
-        Exploration {
+    ) -> ScenarioStateSpace {
+        ScenarioStateSpace {
             scenario,
             scratch: Mutex::default(),
             known: AtomicU8::new(0),
@@ -156,7 +156,7 @@ impl Exploration {
     }
 }
 
-impl Model for Exploration {
+impl Model for ScenarioStateSpace {
     /// Boxed, because the search queue moves states around.
     type State = Box<SystemState>;
     type Action = SearchStep;
@@ -228,8 +228,8 @@ impl Model for Exploration {
         ))
     }
 
-    fn properties(&self) -> Vec<Property<Exploration>> {
-        let wanted = |(check, _): &(CheckId, Predicate)| self.checks.contains(check);
+    fn properties(&self) -> Vec<Property<ScenarioStateSpace>> {
+        let wanted = |(check, _): &(CheckId, StatePredicate)| self.checks.contains(check);
         let all = CHECKS.into_iter().zip(PREDICATES).filter(wanted);
         all.map(|(check, holds)| Property::always(check.name(), holds))
             .collect()
@@ -237,11 +237,11 @@ impl Model for Exploration {
 }
 
 /// The predicate of a property.
-type Predicate = fn(&Exploration, &Box<SystemState>) -> bool;
+type StatePredicate = fn(&ScenarioStateSpace, &Box<SystemState>) -> bool;
 
 /// One predicate for each of [`CHECKS`], because `stateright` takes function pointers, not
 /// closures.
-const PREDICATES: [Predicate; CHECKS.len()] = [
+const PREDICATES: [StatePredicate; CHECKS.len()] = [
     |all, state| all.holds(state, CHECKS[0]),
     |all, state| all.holds(state, CHECKS[1]),
     |all, state| all.holds(state, CHECKS[2]),
@@ -249,7 +249,7 @@ const PREDICATES: [Predicate; CHECKS.len()] = [
     |all, state| all.holds(state, CHECKS[4]),
 ];
 
-impl Exploration {
+impl ScenarioStateSpace {
     /// Returns `false` only for the first state that violates `check`. That state has the shortest
     /// path, and `stateright` would replace it with any later one.
     fn holds(&self, state: &SystemState, check: CheckId) -> bool {

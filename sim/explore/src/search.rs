@@ -19,7 +19,7 @@ use serde_json::Value;
 use stateright::{Checker, Model};
 
 use crate::bounds::{ExplorationBounds, RequestedBounds};
-use crate::model::Exploration;
+use crate::model::ScenarioStateSpace;
 use crate::report::{CheckVerdict, Counterexample, EarlySearchStop, ExploreReport, SearchLimit};
 use crate::scenario::UntimedScenario;
 use crate::step::SearchStep;
@@ -160,7 +160,7 @@ pub fn browse<E: From<Error>>(
     let taken = |error| Error::Input(format!("port {port} cannot be opened: {error}"));
     drop(TcpListener::bind(here).map_err(taken)?);
     ready()?;
-    let all = Exploration::new(scenario, &checks, &Arc::default(), u64::MAX);
+    let all = ScenarioStateSpace::new(scenario, &checks, &Arc::default(), u64::MAX);
     let _ = all.checker().serve(here);
     Err(Error::Stopped.into())
 }
@@ -174,7 +174,7 @@ fn search(
 ) -> Result<SearchOutcome, Error> {
     let bounds = scenario.bounds;
     let halt = Arc::new(AtomicBool::new(false));
-    let exploration = Exploration::new(scenario, checks, &halt, options.most_states);
+    let exploration = ScenarioStateSpace::new(scenario, checks, &halt, options.most_states);
     // With one thread the search is deterministic, and its first counterexample is a shortest one.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
@@ -231,7 +231,7 @@ fn search(
 
 fn counterexample(
     options: &ExploreOptions,
-    model: &Exploration,
+    model: &ScenarioStateSpace,
     steps: &[SearchStep],
     check: CheckId,
 ) -> Result<Counterexample, Error> {

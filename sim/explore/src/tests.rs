@@ -11,7 +11,7 @@ use rebound_sim::scenario::{Plan, behaviour_named, load};
 use stateright::{Checker, Model};
 
 use crate::bounds::{ExplorationBounds, RequestedBounds};
-use crate::model::Exploration;
+use crate::model::ScenarioStateSpace;
 use crate::report::ExploreReport;
 use crate::scenario::UntimedScenario;
 use crate::search::{ExploreOptions, explore};
@@ -134,7 +134,7 @@ fn found(
     scenario.reduced = reduced;
     let checks: Vec<CheckId> = scenario.checks().collect();
     let halt = Arc::default();
-    let all = Exploration::new(scenario, &checks, &halt, 200_000);
+    let all = ScenarioStateSpace::new(scenario, &checks, &halt, 200_000);
     let checker = all.checker().spawn_bfs().join();
     assert!(!halt.load(Ordering::Relaxed), "{name}: all of them");
     let mut found: Vec<&str> = checker.discoveries().into_keys().collect();

@@ -17,7 +17,7 @@ use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::Message;
 use serde_json::Value;
 
-use crate::model::Exploration;
+use crate::model::ScenarioStateSpace;
 use crate::scenario::{START_TIME, UntimedScenario};
 use crate::state::SystemState;
 use crate::step::SearchStep;
@@ -53,7 +53,7 @@ pub(crate) struct Interleaving {
 /// Returns a seed-independent scenario whose run takes `steps` and violates `check`, if one is
 /// found.
 pub(crate) fn confirm(
-    exploration: &Exploration,
+    exploration: &ScenarioStateSpace,
     steps: &[SearchStep],
     check: CheckId,
 ) -> Option<Value> {
@@ -379,7 +379,7 @@ impl<'t> TimedInterleaving<'t> {
     }
 }
 
-impl Exploration {
+impl ScenarioStateSpace {
     /// Replays `steps` and records their connection events.
     fn path(&self, steps: &[SearchStep]) -> Interleaving {
         let (mut state, first) = self.recording(|| self.first());

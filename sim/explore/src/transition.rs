@@ -29,7 +29,7 @@ pub(crate) struct TransitionBuffers {
     pub client_effects: Vec<client::Effect>,
     interned: InternTables,
     /// The number of connections opened so far.
-    made: u32,
+    opened_count: u32,
     /// The connection events, while they are being recorded.
     pub events: Option<Vec<TransitionEvent>>,
 }
@@ -46,7 +46,7 @@ impl Default for TransitionBuffers {
             node_effects: Vec::new(),
             client_effects: Vec::new(),
             interned: InternTables::default(),
-            made: 0,
+            opened_count: 0,
             events: None,
         }
     }
@@ -63,9 +63,9 @@ pub(crate) enum TransitionEvent {
 }
 
 /// A source of randomness that always gives the default.
-struct DefaultChoices;
+struct DefaultRandomSource;
 
-impl RandomSource for DefaultChoices {
+impl RandomSource for DefaultRandomSource {
     fn below(&mut self, _: &'static str, _: u64, calm: DefaultChoice) -> u64 {
         match calm {
             DefaultChoice::Always(answer) => answer,
@@ -225,7 +225,7 @@ impl<'m> StateTransition<'m> {
         // them only during the turn.
         let snapshots = self.state.snapshots.make_mut();
         std::mem::swap(&mut scratch.payloads.snapshots, snapshots);
-        let mut chance = DefaultChoices;
+        let mut chance = DefaultRandomSource;
         let mut turn = scratch.payloads.turn(
             self.state.now,
             config,
@@ -264,9 +264,9 @@ impl<'m> StateTransition<'m> {
             Effect::Dial(link, to) => {
                 let opener = ConnectionOpener::Node(node, link);
                 let host = HostId(node.0.into());
-                let made = (self.scenario.plan.addresses.node(to))
+                let connected = (self.scenario.plan.addresses.node(to))
                     .is_some_and(|to| self.connect(opener, host, to));
-                let input = if made {
+                let input = if connected {
                     Input::LinkConnected(link)
                 } else {
                     Input::LinkFailed(link, ConnectFailure::Refused)
@@ -398,8 +398,8 @@ impl<'m> StateTransition<'m> {
         let Some(slot) = server.accept(host, config) else {
             return false;
         };
-        self.scratch.made += 1;
-        let number = self.scratch.made;
+        self.scratch.opened_count += 1;
+        let number = self.scratch.opened_count;
         self.state
             .wires
             .push(ExploredConnection::new(opener, to, slot, number));

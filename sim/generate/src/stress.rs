@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use crate::draw::Draw;
 
 /// An edit of a scenario. It returns `false`, and changes nothing, if it does not apply.
-type StressEdit = fn(&mut Value, &mut Draw) -> bool;
+type StressCondition = fn(&mut Value, &mut Draw) -> bool;
 
 /// The stresses by name. Each has its own random stream, and is named in the `description`.
-pub(crate) const STRESSES: [(&str, StressEdit); 7] = [
+pub(crate) const STRESSES: [(&str, StressCondition); 7] = [
     ("slow snapshots", slow_snapshots),
     ("simultaneous resyncs", simultaneous_resyncs),
     ("required replicas", required_replicas),

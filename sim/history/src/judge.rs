@@ -11,7 +11,7 @@ use crate::object::ObjectKind;
 use crate::partition::{HistoryPartition, partition};
 use crate::record::abbreviate;
 use crate::search::{LinearizationSearch, MAX_OPEN, SearchLimitReached, boundaries};
-use crate::store::StoreSpec;
+use crate::store::KeyValueStoreSpec;
 use crate::values::{ValueId, ValueTable};
 
 /// The step limit for linearizing one operation in the general search.
@@ -110,7 +110,7 @@ impl History {
         let before = values.len();
         let mut run_search = |exact: bool, max_steps| {
             let first = vec![self.initial; keys];
-            let store = StoreSpec::new(calls, first, values, exact);
+            let store = KeyValueStoreSpec::new(calls, first, values, exact);
             let spans = calls.iter().map(|call| (call.invoked, call.returned));
             let mut search = LinearizationSearch::new(store, max_steps);
             let decided = search.run(&boundaries(spans)).map(|last| {

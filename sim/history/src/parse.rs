@@ -23,7 +23,7 @@ pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
     } else {
         Cow::Borrowed(text)
     };
-    let mut records = RecordList::default();
+    let mut records = BoundedRecordList::default();
     if is_edn(&text) {
         parse_edn(&text, &mut records)?;
     } else {
@@ -34,12 +34,12 @@ pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
 
 /// The records so far, within the memory limit.
 #[derive(Default)]
-struct RecordList {
+struct BoundedRecordList {
     records: Vec<HistoryRecord>,
     bytes: usize,
 }
 
-impl RecordList {
+impl BoundedRecordList {
     fn push(&mut self, record: HistoryRecord) -> Result<(), ParseError> {
         self.bytes += record.bytes();
         if self.bytes > MAX_BYTES {
@@ -68,7 +68,7 @@ fn is_edn(text: &str) -> bool {
 
 /// Parses maps, either bare or inside one vector or list. They are parsed one at a time, so that
 /// each record has a line number, and the fields that do not matter are never held together.
-fn parse_edn(text: &str, records: &mut RecordList) -> Result<(), ParseError> {
+fn parse_edn(text: &str, records: &mut BoundedRecordList) -> Result<(), ParseError> {
     let mut reader = EdnReader::new(text, 0, 1);
     let closes = match reader.peek()? {
         Some('[') => Some(']'),
@@ -101,7 +101,7 @@ fn parse_edn(text: &str, records: &mut RecordList) -> Result<(), ParseError> {
 }
 
 /// Parses the lines that are records, and skips all others.
-fn parse_log(text: &str, records: &mut RecordList) -> Result<(), ParseError> {
+fn parse_log(text: &str, records: &mut BoundedRecordList) -> Result<(), ParseError> {
     for (number, line) in (1..).zip(text.lines()) {
         if let Some(record) = parse_log_line(number, line)? {
             records.push(record)?;
@@ -224,9 +224,9 @@ mod tests {
 
     #[test]
     fn the_memory_of_records_is_bounded() {
-        let mut list = RecordList {
+        let mut list = BoundedRecordList {
             bytes: MAX_BYTES - 1_000,
-            ..RecordList::default()
+            ..BoundedRecordList::default()
         };
         let text = format!("0 :invoke :write 1\n0 :ok :write [{}]", "0 ".repeat(40));
         let error = parse_log(&text, &mut list).unwrap_err().to_string();

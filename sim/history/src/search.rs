@@ -40,7 +40,7 @@ pub(crate) type SearchState<O> = LinearizationState<
     <O as SequentialSpecification>::Spent,
 >;
 
-type SearchStates<O> = BTreeSet<SearchState<O>>;
+type SearchStateSet<O> = BTreeSet<SearchState<O>>;
 
 /// The sequential specification of an object, with its reductions of the state space.
 pub(crate) trait SequentialSpecification {
@@ -79,7 +79,7 @@ pub(crate) trait SequentialSpecification {
     }
 
     /// Returns true if one of `others` can reach everything that `state` can.
-    fn is_dominated(&self, _state: SearchState<Self>, _others: &SearchStates<Self>) -> bool {
+    fn is_dominated(&self, _state: SearchState<Self>, _others: &SearchStateSet<Self>) -> bool {
         false
     }
 
@@ -236,7 +236,7 @@ impl<O: SequentialSpecification> LinearizationSearch<O> {
     fn linearize(
         &mut self,
         bit: u128,
-    ) -> Result<(SearchStates<O>, SearchStates<O>), SearchLimitReached> {
+    ) -> Result<(SearchStateSet<O>, SearchStateSet<O>), SearchLimitReached> {
         let (done, ahead): (Vec<SearchState<O>>, Vec<SearchState<O>>) =
             self.states.iter().partition(|state| state.done & bit != 0);
         let mut kept = BTreeSet::from_iter(done);

@@ -28,7 +28,7 @@ const COMPACTION_SLACK_BYTES: usize = 4 << 10;
 pub(crate) struct UsedOperationCountsId(u32);
 
 /// The specification of a set of keys.
-pub(crate) struct StoreSpec<'a> {
+pub(crate) struct KeyValueStoreSpec<'a> {
     calls: &'a [KeyedOperation],
     values: &'a mut ValueTable,
     holds: StoreContentsTable,
@@ -41,7 +41,7 @@ pub(crate) struct StoreSpec<'a> {
     observations: Option<RemainingKeyObservations>,
 }
 
-impl<'a> StoreSpec<'a> {
+impl<'a> KeyValueStoreSpec<'a> {
     /// Creates the specification with these initial values. Values that will not be observed are
     /// merged, unless `exact` is true.
     pub(crate) fn new(
@@ -49,10 +49,10 @@ impl<'a> StoreSpec<'a> {
         first: Vec<ValueId>,
         values: &'a mut ValueTable,
         exact: bool,
-    ) -> StoreSpec<'a> {
+    ) -> KeyValueStoreSpec<'a> {
         let observations =
             (!exact).then(|| RemainingKeyObservations::new(first.len(), calls, values));
-        StoreSpec {
+        KeyValueStoreSpec {
             observations,
             calls,
             values,
@@ -161,7 +161,7 @@ fn incremented(values: &mut ValueTable, now: ValueId) -> Option<ValueId> {
     Some(values.id(Edn::Int(number.checked_add(1)?)))
 }
 
-impl SequentialSpecification for StoreSpec<'_> {
+impl SequentialSpecification for KeyValueStoreSpec<'_> {
     type Contents = StoreContentsId;
     type Spent = UsedOperationCountsId;
 

@@ -43,7 +43,7 @@ impl ServerBinarySelection {
 
 /// Receives the name and the real process ID of each running server. Virtual time stands still
 /// until it returns.
-type OnStop = dyn Fn(&[(String, i32)]) + Send + Sync;
+type BreakpointCallback = dyn Fn(&[(String, i32)]) + Send + Sync;
 
 /// A virtual instant at which a run stops so that a debugger can attach.
 #[derive(Clone)]
@@ -52,7 +52,7 @@ pub struct DebuggerBreakpoint {
     /// The instant.
     pub at: Time,
     /// Called at that instant. Afterwards the run has no real-time limits.
-    pub on_stop: Arc<OnStop>,
+    pub on_stop: Arc<BreakpointCallback>,
 }
 
 impl DebuggerBreakpoint {

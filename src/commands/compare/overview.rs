@@ -71,8 +71,8 @@ fn next_command(scenario: &ScenarioComparison) -> Option<String> {
 
 /// Returns a table with a row for each behaviour. It leaves out columns of zeros.
 fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
-    type Figure = (&'static str, fn(&BehaviourColumn) -> u64, fn(u64) -> String);
-    let figures: [Figure; 7] = [
+    type KeyFigureColumn = (&'static str, fn(&BehaviourColumn) -> u64, fn(u64) -> String);
+    let figures: [KeyFigureColumn; 7] = [
         ("flagged", |it| it.verdicts.flagged, grouped),
         ("inconclusive", |it| it.verdicts.inconclusive, grouped),
         ("lost writes", |it| sum(it, Metric::LostWrites), grouped),
@@ -94,8 +94,8 @@ fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
         ),
     ];
     let columns = &scenario.behaviours;
-    let is_used = |(_, value, _): &Figure| columns.iter().any(|column| value(column) > 0);
-    let figures: Vec<Figure> = figures.into_iter().filter(is_used).collect();
+    let is_used = |(_, value, _): &KeyFigureColumn| columns.iter().any(|column| value(column) > 0);
+    let figures: Vec<KeyFigureColumn> = figures.into_iter().filter(is_used).collect();
     if figures.is_empty() {
         return String::new();
     }

@@ -20,7 +20,7 @@ use rebound_sim::world::ScenarioRunner;
 use super::Arguments;
 use super::list::UnsupportedPart;
 use super::random::{self, RandomScenarioTrial};
-use super::repeated::RepeatCollector;
+use super::repeated::RepeatedRunCollector;
 use super::report::{ConformResults, ConformRun};
 use super::scenarios::load_selected;
 use super::trial::{LagFreeLiveRun, LiveScenarioTrial};
@@ -41,7 +41,7 @@ struct LiveJob<'a> {
 
 /// The model's runs for each scenario path and behaviour. The first job that needs them computes
 /// them.
-type Envelopes = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<ModelRunEnvelope>>>>;
+type ModelRunCache = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<ModelRunEnvelope>>>>;
 
 /// Runs and compares all jobs. If one fails, the completed runs are returned with the failure.
 ///
@@ -94,8 +94,8 @@ pub fn run(
             }));
         }
     }
-    let envelopes = Envelopes::default();
-    let repeats = RepeatCollector::new(arguments.repeat, arguments.seed);
+    let envelopes = ModelRunCache::default();
+    let repeats = RepeatedRunCollector::new(arguments.repeat, arguments.seed);
     let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
         let name = || format!("while running {}", item.plan.path);
         catch(name, || item.work(arguments, timeout, &envelopes, &repeats))?
@@ -162,8 +162,8 @@ impl LiveJob<'_> {
         &self,
         arguments: &Arguments,
         timeout: Duration,
-        envelopes: &Envelopes,
-        repeats: &RepeatCollector,
+        envelopes: &ModelRunCache,
+        repeats: &RepeatedRunCollector,
     ) -> Result<ConformRun, Failure> {
         let trial = LiveScenarioTrial {
             binary: self.binary,

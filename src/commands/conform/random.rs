@@ -66,7 +66,7 @@ struct LiveAttempt {
 }
 
 /// Consecutive runs of one scenario.
-struct LiveAttempts {
+struct ConsecutiveLiveRuns {
     /// The observations that differed in every run.
     persistent: BTreeSet<String>,
     /// The observations that differed in any run.
@@ -160,7 +160,7 @@ impl RandomScenarioTrial<'_> {
         &self,
         plan: &Arc<Plan>,
         wanted: Option<&BTreeSet<String>>,
-    ) -> Result<LiveAttempts, LiveError> {
+    ) -> Result<ConsecutiveLiveRuns, LiveError> {
         let trial = LiveScenarioTrial {
             binary: self.binary,
             plan,
@@ -182,7 +182,7 @@ impl RandomScenarioTrial<'_> {
             persistent = &persistent & &differing;
             observed.extend(differing);
         }
-        Ok(LiveAttempts {
+        Ok(ConsecutiveLiveRuns {
             persistent,
             observed,
             last,

@@ -36,7 +36,7 @@ pub struct RepeatedRuns {
 
 /// The overall result of [`RepeatedRuns`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RepeatVerdict {
+pub enum RepeatedRunsVerdict {
     Agrees,
     Differs,
     NotCompared,
@@ -56,29 +56,29 @@ impl RepeatedRuns {
         }
     }
 
-    pub fn verdict(&self) -> RepeatVerdict {
+    pub fn verdict(&self) -> RepeatedRunsVerdict {
         let mut all = self.observations.iter();
         let agrees = all.any(|one| one.outcome == AspectOutcome::Agrees);
         if self.observations.iter().any(ComparedAspect::differs) {
-            RepeatVerdict::Differs
+            RepeatedRunsVerdict::Differs
         } else if agrees {
-            RepeatVerdict::Agrees
+            RepeatedRunsVerdict::Agrees
         } else {
-            RepeatVerdict::NotCompared
+            RepeatedRunsVerdict::NotCompared
         }
     }
 
     /// Returns one line, or a table if `full` is set or the runs do not agree.
     pub fn text(&self, full: bool, out: &Output) -> String {
         let word = match self.verdict() {
-            RepeatVerdict::Agrees => out.paint(Style::Good, "agrees"),
-            RepeatVerdict::Differs => out.paint(Style::Bad, "DIFFERS"),
-            RepeatVerdict::NotCompared => out.paint(Style::Warning, "not compared"),
+            RepeatedRunsVerdict::Agrees => out.paint(Style::Good, "agrees"),
+            RepeatedRunsVerdict::Differs => out.paint(Style::Bad, "DIFFERS"),
+            RepeatedRunsVerdict::NotCompared => out.paint(Style::Warning, "not compared"),
         };
         let (label, scenario, runs) = (&self.label, &self.scenario, self.runs);
         let title = format!("{word}  {label} {DRIVEN}-{scenario}, {runs} runs together");
         let title = format!("{title}, against {}", self.behaviour);
-        if full || self.verdict() != RepeatVerdict::Agrees {
+        if full || self.verdict() != RepeatedRunsVerdict::Agrees {
             return format!("{title}\n{}", format_observations(&self.observations));
         }
         let compared: u32 = self.observations.iter().map(|o| o.compared).sum();
@@ -87,21 +87,21 @@ impl RepeatedRuns {
 }
 
 /// The paths of a server binary and a scenario.
-type RepeatKey = (PathBuf, String);
+type ServerAndScenario = (PathBuf, String);
 
 /// Collects measurements until all repeats of a scenario on a server have finished.
-pub struct RepeatCollector {
+pub struct RepeatedRunCollector {
     /// The value of `--repeat`.
     repeat: u32,
     /// The value of `--seed`.
     seed: Option<u64>,
-    measured: Mutex<BTreeMap<RepeatKey, Vec<RunMeasurements>>>,
-    compared: Mutex<BTreeMap<RepeatKey, RepeatedRuns>>,
+    measured: Mutex<BTreeMap<ServerAndScenario, Vec<RunMeasurements>>>,
+    compared: Mutex<BTreeMap<ServerAndScenario, RepeatedRuns>>,
 }
 
-impl RepeatCollector {
-    pub fn new(repeat: u32, seed: Option<u64>) -> RepeatCollector {
-        RepeatCollector {
+impl RepeatedRunCollector {
+    pub fn new(repeat: u32, seed: Option<u64>) -> RepeatedRunCollector {
+        RepeatedRunCollector {
             repeat,
             seed,
             measured: Mutex::default(),

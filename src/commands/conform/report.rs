@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::hosted::{DefectDetection, DifferenceKind};
 use super::list::UnsupportedPart;
 use super::random::{RandomRun, field};
-use super::repeated::{RepeatVerdict, RepeatedRuns};
+use super::repeated::{RepeatedRuns, RepeatedRunsVerdict};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};
@@ -128,10 +128,10 @@ impl ConformReport {
 
     /// Returns whether any run or any distribution differs from the model.
     pub fn differs(&self) -> bool {
-        self.differ > 0 || self.count(RepeatVerdict::Differs) > 0
+        self.differ > 0 || self.count(RepeatedRunsVerdict::Differs) > 0
     }
 
-    fn count(&self, verdict: RepeatVerdict) -> u64 {
+    fn count(&self, verdict: RepeatedRunsVerdict) -> u64 {
         let all = self.together.iter();
         all.filter(|one| one.verdict() == verdict).count() as u64
     }
@@ -157,7 +157,7 @@ impl ConformReport {
         let is_live = self.runs.iter().all(|run| run.distributions.is_none());
         for together in self.together.iter().filter(|_| is_live) {
             let full = self.together.len() == 1 && !out.quiet();
-            if full || !out.quiet() || together.verdict() == RepeatVerdict::Differs {
+            if full || !out.quiet() || together.verdict() == RepeatedRunsVerdict::Differs {
                 text.push_str(&together.text(full, out));
             }
         }
@@ -181,9 +181,9 @@ impl ConformReport {
         if is_live && !self.together.is_empty() {
             text.push_str(&format!(
                 "taken together: {} agree, {} differ, {} not compared\n",
-                grouped(self.count(RepeatVerdict::Agrees)),
-                grouped(self.count(RepeatVerdict::Differs)),
-                grouped(self.count(RepeatVerdict::NotCompared))
+                grouped(self.count(RepeatedRunsVerdict::Agrees)),
+                grouped(self.count(RepeatedRunsVerdict::Differs)),
+                grouped(self.count(RepeatedRunsVerdict::NotCompared))
             ));
         }
         text

@@ -216,7 +216,7 @@ fn footer(out: &Output, report: &RunReport, printed: u64, omitted: u64) -> Strin
     format!("\n{}", wrap(&text, ""))
 }
 
-type Marks = std::vec::IntoIter<StoryLine>;
+type TurningPointLines = std::vec::IntoIter<StoryLine>;
 
 /// The size in bytes at which buffered lines are sanitised and written.
 const BUFFER_BYTES: usize = 1 << 15;
@@ -224,7 +224,7 @@ const BUFFER_BYTES: usize = 1 << 15;
 /// Prints lines up to a limit, with the marks between them.
 struct StoryPrinter<'a> {
     /// The turning points that are not printed yet.
-    marks: Peekable<Marks>,
+    marks: Peekable<TurningPointLines>,
     width: usize,
     remaining: u64,
     omitted: u64,

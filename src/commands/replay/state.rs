@@ -136,13 +136,13 @@ fn summarize_clients(others: &[&ClientState], none_listed: bool) -> String {
         parts.push(format!("{} not connected", grouped(disconnected)));
     }
     let others = others.len() as u64;
-    let who = if none_listed {
+    let clients = if none_listed {
         count(others, "client")
     } else {
         count(others, "other client")
     };
     format!(
-        "{who}: {}; {} open\n",
+        "{clients}: {}; {} open\n",
         parts.join(", "),
         count(open, "command")
     )

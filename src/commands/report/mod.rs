@@ -80,7 +80,7 @@ const DEFAULT_FOLDER: &str = "reports/out";
 
 /// The output of `rebound report --format json`.
 #[derive(Serialize)]
-struct WrittenReport<'a> {
+struct ReportCommandOutput<'a> {
     schema: &'a str,
     kind: &'a str,
     path: String,
@@ -159,7 +159,7 @@ fn announce(
 ) -> Result<Exit, Failure> {
     let shown = path.display().to_string();
     if out.json_wanted() {
-        out.json(&WrittenReport {
+        out.json(&ReportCommandOutput {
             schema: "rebound.report/1",
             kind,
             path: shown,

@@ -51,7 +51,7 @@ pub struct ExplanationStep {
     /// The virtual time in nanoseconds.
     pub at_ns: u64,
     /// The name of the host, which is the subject of `words`.
-    pub who: String,
+    pub host: String,
     /// The rest of the sentence.
     pub words: String,
     /// The location in the scenario of the step, or else of the host.
@@ -116,7 +116,7 @@ struct PickedExplanationStep {
     /// The kind of fault, if the line is about a fault on a network path.
     path: Option<FaultKind>,
     /// The number of other paths with the same fault at the same instant.
-    alike: u64,
+    similar_paths: u64,
     /// The JSON path of the scenario step that caused it, such as `timeline[1]`.
     origin: Option<String>,
 }
@@ -189,7 +189,7 @@ impl From<StoryLine> for PickedExplanationStep {
         PickedExplanationStep {
             line,
             path: None,
-            alike: 0,
+            similar_paths: 0,
             origin: None,
         }
     }
@@ -200,8 +200,8 @@ impl PickedExplanationStep {
         let line = &self.line;
         ExplanationStep {
             at_ns: line.at_ns,
-            who: escape(&line.who),
-            words: escape(&match self.alike {
+            host: escape(&line.who),
+            words: escape(&match self.similar_paths {
                 0 => line.words.clone(),
                 more => format!("{}; {} more like it", line.words, grouped(more)),
             }),
@@ -247,7 +247,7 @@ impl LineSink for ExplanationStepPicker<'_> {
             path.is_some() && (last.path, last.line.at_ns) == (path, line.at_ns)
         };
         if let Some(last) = self.steps.last_mut().filter(is_same) {
-            last.alike += 1;
+            last.similar_paths += 1;
             return;
         }
         let origin = trigger
@@ -309,7 +309,7 @@ impl FindingExplanation {
     pub fn lines(&self) -> Vec<String> {
         let mut table = AlignedTable::new(0, [Right, Left, Left]).min_widths(&[12]);
         for step in &self.steps {
-            table.push([&instant(step.at_ns), &step.who, &step.words]);
+            table.push([&instant(step.at_ns), &step.host, &step.words]);
         }
         table.lines().collect()
     }

@@ -28,7 +28,7 @@ pub struct SarifLog {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct SarifRun {
-    tool: Tool,
+    tool: SarifTool,
     /// The category that separates these results from others in the same repository.
     automation_details: Value,
     invocations: Value,
@@ -39,34 +39,34 @@ struct SarifRun {
 }
 
 #[derive(Serialize)]
-struct Tool {
-    driver: Driver,
+struct SarifTool {
+    driver: SarifToolDriver,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Driver {
+struct SarifToolDriver {
     name: &'static str,
     version: &'static str,
     information_uri: String,
-    rules: Vec<RuleDescriptor>,
+    rules: Vec<SarifRule>,
 }
 
 /// SARIF's `reportingDescriptor`.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct RuleDescriptor {
+struct SarifRule {
     id: &'static str,
     short_description: Value,
     full_description: Value,
-    help: RuleHelp,
+    help: SarifRuleHelp,
     help_uri: String,
     default_configuration: Value,
 }
 
 /// The help shown beside a result. GitHub prefers the Markdown.
 #[derive(Serialize)]
-struct RuleHelp {
+struct SarifRuleHelp {
     text: String,
     markdown: String,
 }
@@ -105,8 +105,8 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
         schema: SCHEMA,
         version: "2.1.0",
         runs: [SarifRun {
-            tool: Tool {
-                driver: Driver {
+            tool: SarifTool {
+                driver: SarifToolDriver {
                     name: "Rebound",
                     version: env!("CARGO_PKG_VERSION"),
                     information_uri: data_uri(env!("CARGO_PKG_DESCRIPTION")),
@@ -129,13 +129,13 @@ fn data_uri(text: &str) -> String {
     format!("data:text/plain;charset=utf-8,{encoded}")
 }
 
-fn descriptor(rule: CiRule) -> RuleDescriptor {
+fn descriptor(rule: CiRule) -> SarifRule {
     let summary = || json!({ "text": rule.summary() });
-    RuleDescriptor {
+    SarifRule {
         id: rule.id(),
         short_description: summary(),
         full_description: summary(),
-        help: RuleHelp {
+        help: SarifRuleHelp {
             text: rule.help(),
             markdown: rule.help(),
         },
@@ -200,7 +200,7 @@ fn fingerprint(rule: CiRule, case: &CiCase) -> String {
 fn code_flow(explanation: &FindingExplanation) -> Option<[Value; 1]> {
     let steps = explanation.steps.iter().map(|step| {
         let mut location = location(&step.place);
-        let words = format!("{} {} {}", instant(step.at_ns), step.who, step.words);
+        let words = format!("{} {} {}", instant(step.at_ns), step.host, step.words);
         location["message"] = json!({ "text": words });
         json!({ "location": location })
     });

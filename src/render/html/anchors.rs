@@ -21,7 +21,7 @@ pub fn link_headings(body: &Markup) -> Markup {
     let mut linked = Markup::default();
     let mut section = String::new();
     let mut rest = body;
-    while let Some(heading) = Heading::next(rest) {
+    while let Some(heading) = HtmlHeading::next(rest) {
         let name = slugify(heading.content);
         let id = match ids(heading.attributes).next() {
             Some(id) => id.to_owned(),
@@ -81,7 +81,7 @@ fn slugify(heading: &str) -> String {
 }
 
 /// An `h2` or `h3` element in generated markup.
-struct Heading<'a> {
+struct HtmlHeading<'a> {
     /// Two or three.
     level: u32,
     /// The byte offset of its start.
@@ -92,9 +92,9 @@ struct Heading<'a> {
     content: &'a str,
 }
 
-impl<'a> Heading<'a> {
+impl<'a> HtmlHeading<'a> {
     /// Finds the first heading in `html`.
-    fn next(html: &'a str) -> Option<Heading<'a>> {
+    fn next(html: &'a str) -> Option<HtmlHeading<'a>> {
         let mut tags = html.match_indices("<h");
         let (from, level) = tags.find_map(|(from, tag)| {
             let level = html[from + tag.len()..].chars().next()?.to_digit(10)?;
@@ -103,7 +103,7 @@ impl<'a> Heading<'a> {
         let attributes_start = from + "<h2".len();
         let open = attributes_start + html[attributes_start..].find('>')?;
         let close = open + html[open..].find("</h")?;
-        Some(Heading {
+        Some(HtmlHeading {
             level,
             from,
             to: close + html[close..].find('>')? + 1,

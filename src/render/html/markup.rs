@@ -22,7 +22,7 @@ macro_rules! markup {
     ($template:literal $(, $value:expr)* $(,)?) => {
         $crate::render::html::Markup::from_escaped(format_args!(
             concat!($template)
-            $(, $crate::render::html::Escaped(&$value))*
+            $(, $crate::render::html::HtmlEscaped(&$value))*
         ))
     };
 }
@@ -84,9 +84,9 @@ pub trait ToMarkup {
 }
 
 /// A `Display` adapter with which `markup!` escapes its arguments.
-pub struct Escaped<'a, T: ?Sized>(pub &'a T);
+pub struct HtmlEscaped<'a, T: ?Sized>(pub &'a T);
 
-impl<T: ToMarkup + ?Sized> Display for Escaped<'_, T> {
+impl<T: ToMarkup + ?Sized> Display for HtmlEscaped<'_, T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.write_escaped(f)
     }

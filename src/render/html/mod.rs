@@ -13,6 +13,6 @@ mod table;
 pub use anchors::anchor;
 pub use elements::{answer, caveats, command, facts, heading, section};
 pub(crate) use markup::markup;
-pub use markup::{Escaped, Markup};
+pub use markup::{HtmlEscaped, Markup};
 pub use page::{Page, with_notice};
 pub use table::{Cell, Table};

@@ -55,7 +55,7 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
 }
 
 /// An item with its index in the report, which its HTML anchor uses.
-type Numbered<'a> = (usize, &'a CheckItem);
+type NumberedCheckItem<'a> = (usize, &'a CheckItem);
 
 /// Renders the table of scenarios by behaviours. Each cell links to its worst item.
 fn matrix(report: &CheckReport) -> Markup {
@@ -153,7 +153,7 @@ fn items(report: &CheckReport) -> Markup {
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }
 
-fn render_item((number, item): Numbered<'_>) -> Markup {
+fn render_item((number, item): NumberedCheckItem<'_>) -> Markup {
     let kind = match item.kind {
         CheckKind::Regression => "regression, seed",
         CheckKind::Expectation => "seeds",

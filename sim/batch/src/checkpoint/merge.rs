@@ -13,12 +13,12 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
     /// If they differ in anything but their seeds, or do not cover a range of seeds exactly once.
     pub fn merge(paths: &[PathBuf]) -> Result<Self, Error> {
         let first = CheckpointFile::to_merge(&paths[0], &paths[0]).load::<T>()?;
-        let mut extents = vec![ShardExtent::of(&paths[0], &first.state)];
+        let mut extents = vec![ShardSeedRange::of(&paths[0], &first.state)];
         let mut shards = vec![first.state];
         for path in &paths[1..] {
             let other = CheckpointFile::to_merge(path, &paths[0]);
             let shard = other.read_matching(&first.origin, &shards[0])?;
-            extents.push(ShardExtent::of(path, &shard));
+            extents.push(ShardSeedRange::of(path, &shard));
             let held = shards[0].absorb(shard);
             shards.extend(held);
         }
@@ -29,7 +29,7 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
 }
 
 /// The seeds of one shard.
-struct ShardExtent<'a> {
+struct ShardSeedRange<'a> {
     path: &'a Path,
     seeds: Seeds,
     finished: u64,
@@ -37,9 +37,9 @@ struct ShardExtent<'a> {
     whole: Seeds,
 }
 
-impl<'a> ShardExtent<'a> {
-    fn of(path: &'a Path, shard: &impl CheckpointedJobState) -> ShardExtent<'a> {
-        ShardExtent {
+impl<'a> ShardSeedRange<'a> {
+    fn of(path: &'a Path, shard: &impl CheckpointedJobState) -> ShardSeedRange<'a> {
+        ShardSeedRange {
             path,
             seeds: shard.seeds().clone(),
             finished: shard.finished_count(),
@@ -52,7 +52,7 @@ impl<'a> ShardExtent<'a> {
 ///
 /// # Errors
 /// If a shard is unfinished, two overlap, or one is missing.
-fn covered_seeds(mut shards: Vec<ShardExtent<'_>>) -> Result<Seeds, Error> {
+fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>) -> Result<Seeds, Error> {
     shards.sort_by_key(|shard| shard.seeds.0.start);
     for shard in &shards {
         let (seeds, done) = (&shard.seeds, shard.finished);

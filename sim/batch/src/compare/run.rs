@@ -11,7 +11,7 @@ use rebound_sim::valkey::Behaviour;
 
 use super::report::CompareReport;
 use super::state::{SavedComparisons, count_runs};
-use super::work::{ComparisonJobs, Runs};
+use super::work::{ComparisonJobs, RunsOfOneSeed};
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
@@ -193,8 +193,10 @@ struct CompareCollector<'a, O> {
     observer: &'a mut O,
 }
 
-impl<O: ProgressListener<CompareProgress>> JobResultCollector<Runs> for CompareCollector<'_, O> {
-    fn done(&mut self, _: usize, runs: Runs) {
+impl<O: ProgressListener<CompareProgress>> JobResultCollector<RunsOfOneSeed>
+    for CompareCollector<'_, O>
+{
+    fn done(&mut self, _: usize, runs: RunsOfOneSeed) {
         let scenario = &mut self.checkpointer.state.scenarios[self.scenario];
         scenario.figures.add(self.next_seed, &runs);
         self.next_seed += 1;

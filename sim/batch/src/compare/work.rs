@@ -15,7 +15,7 @@ use crate::panics::catch_run_panic;
 use crate::verify::check_trace;
 
 /// The results of one seed, in the order of the behaviours.
-pub type Runs = Vec<(RunReport, RunMetrics)>;
+pub type RunsOfOneSeed = Vec<(RunReport, RunMetrics)>;
 
 /// A seed that is a multiple of this is run again without the metrics sink, to check determinism.
 pub(super) const VERIFY_EVERY: u64 = 64;
@@ -48,7 +48,11 @@ impl ComparisonJobs<'_> {
     ///
     /// # Errors
     /// If the model panics or the seed is not deterministic.
-    pub fn seed(&self, runners: &mut [Option<ScenarioRunner>], seed: u64) -> Result<Runs, Error> {
+    pub fn seed(
+        &self,
+        runners: &mut [Option<ScenarioRunner>],
+        seed: u64,
+    ) -> Result<RunsOfOneSeed, Error> {
         let verifies = seed.is_multiple_of(VERIFY_EVERY);
         let each = runners.iter_mut().zip(self.behaviours);
         each.map(|(retained, behaviour)| {

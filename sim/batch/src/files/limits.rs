@@ -20,7 +20,7 @@ pub struct BoundedReader<R> {
     inner: R,
     bytes: usize,
     /// `None` if the input is not JSON.
-    json: Option<JsonCounts>,
+    json: Option<JsonTokenCounts>,
 }
 
 impl<R: Read> BoundedReader<R> {
@@ -36,7 +36,7 @@ impl<R: Read> BoundedReader<R> {
     /// Limits the size of `inner`, and the number of its JSON values and objects.
     pub fn json(inner: R) -> BoundedReader<R> {
         BoundedReader {
-            json: Some(JsonCounts::default()),
+            json: Some(JsonTokenCounts::default()),
             ..BoundedReader::text(inner)
         }
     }
@@ -44,9 +44,9 @@ impl<R: Read> BoundedReader<R> {
     /// Like [`json`](Self::json), but the limits apply to each element of the top-level array
     /// `field` separately.
     pub(super) fn json_log(inner: R, field: &'static str) -> BoundedReader<R> {
-        let counts = JsonCounts {
+        let counts = JsonTokenCounts {
             log_field: Some(field),
-            ..JsonCounts::default()
+            ..JsonTokenCounts::default()
         };
         BoundedReader {
             json: Some(counts),
@@ -75,7 +75,7 @@ impl<R: Read> Read for BoundedReader<R> {
 
 /// The tokens of a JSON text so far. The text is not validated.
 #[derive(Debug, Default)]
-struct JsonCounts {
+struct JsonTokenCounts {
     /// The places where a nested value can begin.
     values: usize,
     objects: usize,
@@ -89,7 +89,7 @@ struct JsonCounts {
     has_restarted: bool,
 }
 
-impl JsonCounts {
+impl JsonTokenCounts {
     fn is_in_log(&self) -> bool {
         self.log_field.map(str::as_bytes) == Some(&self.field)
     }
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn strings_hide_their_punctuation_across_chunks() {
-        let mut counts = JsonCounts::default();
+        let mut counts = JsonTokenCounts::default();
         for byte in br#"{"a\",{": [1, "\\", {"[": 2}]}"#.chunks(1) {
             counts.add(byte).unwrap();
         }
@@ -173,10 +173,10 @@ mod tests {
             let mut reader = BoundedReader {
                 inner: io::repeat(byte),
                 bytes: MAX_BYTES - 100_000,
-                json: Some(JsonCounts {
+                json: Some(JsonTokenCounts {
                     values: MAX_VALUES - 50_000,
                     objects: MAX_OBJECTS - 10_000,
-                    ..JsonCounts::default()
+                    ..JsonTokenCounts::default()
                 }),
             };
             let error = io::copy(&mut reader, &mut io::sink()).unwrap_err();

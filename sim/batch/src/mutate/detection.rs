@@ -83,12 +83,12 @@ impl<'a> BaselineRuns<'a> {
     /// If the unmodified model panics.
     pub(super) fn try_defect(&self, defect: InjectedDefect) -> Result<Mutant, Error> {
         let Some(broken) = self.behaviour.broken_by(defect) else {
-            return Ok(Mutant::plain(defect, MutantOutcome::NotBroken));
+            return Ok(Mutant::without_evidence(defect, MutantOutcome::NotBroken));
         };
         let noticed = |seed: Option<u64>, by: String| Mutant {
             by: Some(by),
             seed: seed.map(|seed| seed.to_string()),
-            ..Mutant::plain(defect, MutantOutcome::Noticed)
+            ..Mutant::without_evidence(defect, MutantOutcome::Noticed)
         };
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), broken);
         let mut tally = ExpectationTally::new(&self.expectation);
@@ -111,8 +111,8 @@ impl<'a> BaselineRuns<'a> {
         }
         Ok(match (tally.passed(), traces.digest128() != self.traces) {
             (false, _) => noticed(tally.culprit(), tally.found()),
-            (true, true) => Mutant::plain(defect, MutantOutcome::Unseen),
-            (true, false) => Mutant::plain(defect, MutantOutcome::NotReached),
+            (true, true) => Mutant::without_evidence(defect, MutantOutcome::Unseen),
+            (true, false) => Mutant::without_evidence(defect, MutantOutcome::NotReached),
         })
     }
 }

@@ -102,7 +102,7 @@ impl ScenarioMutants {
 
 impl Mutant {
     /// Returns a result without evidence.
-    pub(super) fn plain(defect: InjectedDefect, outcome: MutantOutcome) -> Mutant {
+    pub(super) fn without_evidence(defect: InjectedDefect, outcome: MutantOutcome) -> Mutant {
         Mutant {
             defect: defect.name().to_owned(),
             outcome,

@@ -106,7 +106,7 @@ pub(super) struct RerunCache<'t> {
     tried: &'t ExecutedFaultTrial,
     behaviour: &'static Behaviour,
     /// The number of timeline items that belong to the base scenario.
-    own: usize,
+    base_steps: usize,
     reports: BTreeMap<Vec<usize>, RunReport>,
 }
 
@@ -119,7 +119,7 @@ impl<'t> RerunCache<'t> {
         RerunCache {
             tried,
             behaviour,
-            own: searched.timeline.len(),
+            base_steps: searched.timeline.len(),
             reports: BTreeMap::new(),
         }
     }
@@ -133,7 +133,7 @@ impl<'t> RerunCache<'t> {
         }
         let stays = |index: &usize| {
             let means = action_kinds(&plan.timeline[*index].action);
-            *index < self.own || means.iter().all(|one| hazard.by.contains(one))
+            *index < self.base_steps || means.iter().all(|one| hazard.by.contains(one))
         };
         let left = (0..plan.timeline.len()).filter(stays).collect();
         let report = match self.reports.entry(left) {

@@ -24,14 +24,17 @@ pub(super) struct ShrinkCandidate {
 #[derive(Debug)]
 pub(super) struct ShrinkTrialResult {
     /// The report, if the candidate reproduces the finding.
-    pub shown: Option<Box<RunReport>>,
+    pub reproduced: Option<Box<RunReport>>,
     /// The cost of the trial, in events.
     pub cost: u64,
 }
 
 impl ShrinkTrialResult {
     pub fn rejected(cost: u64) -> ShrinkTrialResult {
-        ShrinkTrialResult { shown: None, cost }
+        ShrinkTrialResult {
+            reproduced: None,
+            cost,
+        }
     }
 }
 
@@ -107,11 +110,11 @@ impl ShrinkCandidate {
     /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
     pub fn evaluate(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
         let mut trial = self.run_once(&wanted.same, most);
-        if trial.shown.is_some() && wanted.by_steps {
+        if trial.reproduced.is_some() && wanted.by_steps {
             let idle = self.without_steps().run_once(&wanted.same, most);
             trial.cost += idle.cost;
-            if idle.shown.is_some() {
-                trial.shown = None;
+            if idle.reproduced.is_some() {
+                trial.reproduced = None;
             }
         }
         trial
@@ -142,7 +145,7 @@ impl ShrinkCandidate {
             .findings_total
             .contains_key(CheckId::BudgetExceeded.name());
         let same = wanted.find(&report).is_some();
-        let shown = (small && whole && same).then(|| Box::new(report));
-        ShrinkTrialResult { shown, cost }
+        let reproduced = (small && whole && same).then(|| Box::new(report));
+        ShrinkTrialResult { reproduced, cost }
     }
 }

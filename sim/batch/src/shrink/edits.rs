@@ -266,10 +266,10 @@ const INSTANTS: [&str; 5] = ["at", "arrive", "not_before", "faults_until", "load
 /// The fields that hold a duration.
 const SPANS: [&str; 4] = ["after", "lasts", "extra", "restart_after"];
 
-type Times = Vec<(JsonPath, Duration)>;
+type DurationFields = Vec<(JsonPath, Duration)>;
 
 /// Returns the non-zero times in these fields.
-fn times_in(scenario: &Value, fields: &[&str]) -> Times {
+fn times_in(scenario: &Value, fields: &[&str]) -> DurationFields {
     let places = places(scenario).into_iter();
     places
         .filter(|path| ends_in(path, fields))
@@ -284,7 +284,7 @@ fn times_in(scenario: &Value, fields: &[&str]) -> Times {
 /// Maps the `old` times through `new`, unless that adds significant digits.
 fn map_times(
     scenario: &Value,
-    old: &Times,
+    old: &DurationFields,
     new: impl Fn(Duration) -> Duration,
 ) -> Option<ShrinkEdit> {
     let all_digits = |new: &dyn Fn(Duration) -> Duration| -> u32 {
@@ -305,12 +305,12 @@ fn map_times(
 fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
     let leads = [1, 10, 100, 1_000].map(Duration::millis);
     let instants = times_in(scenario, &INSTANTS);
-    let all: Times = instants
+    let all: DurationFields = instants
         .iter()
         .cloned()
         .chain(times_in(scenario, &SPANS))
         .collect();
-    let by = |first: Duration, times: &Times| -> Vec<ShrinkEdit> {
+    let by = |first: Duration, times: &DurationFields| -> Vec<ShrinkEdit> {
         let leads = leads.into_iter().filter(|lead| *lead < first);
         leads
             .filter_map(|lead| map_times(scenario, times, |time| time - (first - lead)))

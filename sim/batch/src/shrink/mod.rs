@@ -129,7 +129,7 @@ pub fn shrink(
         by_steps: first
             .without_steps()
             .run_once(&wanted, whole)
-            .shown
+            .reproduced
             .is_none(),
         same: wanted,
     };

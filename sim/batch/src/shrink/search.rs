@@ -168,8 +168,8 @@ impl JobResultCollector<TriedCandidate> for ShrinkTrialCollector<'_> {
         }
         self.progress.trials += u64::from(trial.cost > 0);
         self.cost += trial.cost;
-        match trial.shown {
-            Some(shown) => self.found = Some((index, candidate, shown)),
+        match trial.reproduced {
+            Some(reproduced) => self.found = Some((index, candidate, reproduced)),
             None => self.rejected.extend(key),
         }
         self.ended = self.found.is_none() && self.cost > EVENT_BUDGET;

@@ -88,25 +88,25 @@ const COMMON: u64 = 100;
 /// Until a finding has this many trigger sets, every run that none of them explains is minimised.
 const FEW_SETS: usize = 12;
 
-type FeatureSet = BTreeSet<&'static str>;
+type FaultKindSet = BTreeSet<&'static str>;
 
-fn needs(trial: &FaultSearchTrial) -> FeatureSet {
+fn needs(trial: &FaultSearchTrial) -> FaultKindSet {
     (trial.added.iter().map(|injection| injection.feature.name())).collect()
 }
 
 /// The findings of a search so far.
 #[derive(Default)]
-pub(super) struct FindingLog(BTreeMap<FindingSignature, FindingRecord>);
+pub(super) struct FindingLog(BTreeMap<FindingSignature, FindingTriggers>);
 
-struct FindingRecord {
+struct FindingTriggers {
     first_seed: u64,
     runs: u64,
-    ways: BTreeMap<FeatureSet, FaultSearchTrial>,
+    ways: BTreeMap<FaultKindSet, FaultSearchTrial>,
 }
 
-impl FindingRecord {
+impl FindingTriggers {
     /// Returns whether no known trigger set is a subset of `needs`.
-    fn lacks(&self, needs: &FeatureSet) -> bool {
+    fn lacks(&self, needs: &FaultKindSet) -> bool {
         !self.ways.keys().any(|way| way.is_subset(needs))
     }
 
@@ -181,7 +181,7 @@ impl FindingLog {
     /// Adds the run of a seed. Seeds must be added in ascending order.
     pub(super) fn add(&mut self, seed: u64, examined: MinimisedFindings) {
         for (same, least) in examined.0 {
-            let known = self.0.entry(same).or_insert_with(|| FindingRecord {
+            let known = self.0.entry(same).or_insert_with(|| FindingTriggers {
                 first_seed: seed,
                 runs: 0,
                 ways: BTreeMap::new(),

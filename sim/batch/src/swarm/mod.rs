@@ -29,7 +29,7 @@ use crate::observer::ProgressListener;
 use crate::pool::{JobResultCollector, Pool, ResultOrder, break_if};
 use crate::seeds::Seeds;
 use crate::sweep::SweepProgress;
-use coverage::CoverageDomain;
+use coverage::ReachableCoverage;
 use findings::{FindingLog, MinimisedFindings};
 use fuzzer::{ExecutedFaultTrial, Fuzzer};
 
@@ -191,7 +191,7 @@ impl<O: ProgressListener<SweepProgress>> SwarmCollector<'_, O> {
             not_compared: plan.not_compared(options.behaviour),
             seeds: options.seeds.0.clone(),
         };
-        let domain = CoverageDomain::new(plan, options.behaviour);
+        let domain = ReachableCoverage::new(plan, options.behaviour);
         SwarmReport {
             schema: SwarmReport::SCHEMA.to_owned(),
             budget: options.budget,

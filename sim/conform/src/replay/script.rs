@@ -131,7 +131,7 @@ impl ReplayScript {
         let operator = |line: &&RecordingFileLine| line.who == "admin";
         let connects = recording.iter().filter(operator);
         let connects = connects.filter(|line| matches!(line.event, RecordedEvent::Connect { .. }));
-        let one_by_one = connects.count() == 0;
+        let connects_per_command = connects.count() == 0;
         let mut new_connection = true;
         for (index, line) in recording.iter().enumerate() {
             match line.who.as_str() {
@@ -143,7 +143,7 @@ impl ReplayScript {
                             node: servers.require(node, index)?,
                             text: cmd.clone(),
                             command: reader.command(cmd),
-                            new_connection: new_connection || one_by_one,
+                            new_connection: new_connection || connects_per_command,
                         };
                         new_connection = false;
                         script.push(line, index, ScriptStepKind::Do(act));

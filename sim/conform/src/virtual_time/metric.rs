@@ -82,8 +82,8 @@ impl RunMetrics {
     }
 
     /// Returns the metrics of `subject`, for recording.
-    pub(super) fn of(&mut self, topic: MetricTopic, subject: &str) -> SubjectMetrics<'_> {
-        SubjectMetrics {
+    pub(super) fn of(&mut self, topic: MetricTopic, subject: &str) -> NodeOrClientMetrics<'_> {
+        NodeOrClientMetrics {
             values: &mut self.values,
             topic,
             subject: subject.to_owned(),
@@ -92,13 +92,13 @@ impl RunMetrics {
 }
 
 /// The metrics of one subject in one run.
-pub(super) struct SubjectMetrics<'a> {
+pub(super) struct NodeOrClientMetrics<'a> {
     values: &'a mut BTreeMap<RunMetricKey, u64>,
     topic: MetricTopic,
     subject: String,
 }
 
-impl SubjectMetrics<'_> {
+impl NodeOrClientMetrics<'_> {
     fn value(&mut self, kind: &str, unit: MetricUnit, initial: u64) -> &mut u64 {
         let key = RunMetricKey {
             topic: self.topic,

@@ -13,7 +13,7 @@ use crate::actions::set_duration;
 pub struct FaultInjection {
     /// The kind of injection.
     pub feature: SwarmFaultKind,
-    pub(super) moment: InjectionStart,
+    pub(super) start: InjectionStart,
     /// The target node and its counterpart.
     pub(super) nodes: [NodeId; 2],
     pub(super) steps: Vec<InjectedAction>,
@@ -68,16 +68,16 @@ const TRIGGER_LEAD: u64 = 1_000_000;
 impl FaultInjection {
     /// Returns whether the injection is expected to have started by `time`.
     pub fn begins_by(&self, time: Time) -> bool {
-        self.moment.at <= time.nanos()
+        self.start.at <= time.nanos()
     }
 
     /// Returns the timeline items. All start before `end`.
     pub(super) fn items(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
             let (mut item, at) = match &step.when {
-                None => self.moment.item(step.later, end),
+                None => self.start.item(step.later, end),
                 Some(when) => {
-                    let from = self.moment.at.saturating_sub(TRIGGER_LEAD).min(end - 1);
+                    let from = self.start.at.saturating_sub(TRIGGER_LEAD).min(end - 1);
                     (
                         json!({"when": when, "not_before": format_duration(from)}),
                         None,
@@ -99,7 +99,7 @@ impl FaultInjection {
     /// when it is expected.
     pub(super) fn groups(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
-            let at = (self.moment.at + step.later).saturating_sub(CONNECTING);
+            let at = (self.start.at + step.later).saturating_sub(CONNECTING);
             let mut group = step.what.clone();
             group["arrive"] = format_duration(at.min(end - 1));
             group

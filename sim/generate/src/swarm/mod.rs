@@ -138,7 +138,7 @@ impl FaultInjector {
             };
             let node = *draw.entry(&nodes);
             scene.about[0] = Some(node);
-            let moment = match aim {
+            let start = match aim {
                 InjectionTiming::Anywhere => InjectionStart::at(any_time),
                 InjectionTiming::Moments if draw.once_in(4) => InjectionStart::near(step, draw),
                 InjectionTiming::Moments => {
@@ -146,7 +146,7 @@ impl FaultInjector {
                 }
             };
             let side = *draw.entry(&InjectionTargetNode::BOTH);
-            self.inject((feature, side), &scene, moment, draw)
+            self.inject((feature, side), &scene, start, draw)
         };
         (0..self.budget).map(injection).collect()
     }
@@ -158,8 +158,8 @@ impl FaultInjector {
         scene: &StableRoleInterval,
         draw: &mut Draw,
     ) -> FaultInjection {
-        let moment = InjectionStart::within(&self.plan, scene, what.0.end(&self.plan), draw);
-        self.inject(what, scene, moment, draw)
+        let start = InjectionStart::within(&self.plan, scene, what.0.end(&self.plan), draw);
+        self.inject(what, scene, start, draw)
     }
 
     /// Returns injections that help `injection` to have a visible effect. Each is added at random:
@@ -179,25 +179,25 @@ impl FaultInjector {
             ..scene.clone()
         };
         let mut companions = Vec::new();
-        let mut add = |feature, moment: &InjectionStart, draw: &mut Draw| {
+        let mut add = |feature, start: &InjectionStart, draw: &mut Draw| {
             if self.features.contains(&feature) {
                 let side = *draw.entry(&InjectionTargetNode::BOTH);
-                companions.push(self.inject((feature, side), &scene, moment.clone(), draw));
+                companions.push(self.inject((feature, side), &scene, start.clone(), draw));
             }
         };
         let mut failovers = self.features.clone();
         failovers.retain(|one| one.is_failover());
-        let mut moment = injection.moment.clone();
+        let mut start = injection.start.clone();
         if outside_failover
             && !injection.feature.is_failover()
             && !failovers.is_empty()
             && draw.once_in(2)
         {
-            moment = moment.after(draw.between(0, 10) * 100_000_000);
-            add(*draw.entry(&failovers), &moment, draw);
+            start = start.after(draw.between(0, 10) * 100_000_000);
+            add(*draw.entry(&failovers), &start, draw);
         }
         if !draw.once_in(3) {
-            add(SwarmFaultKind::Newcomers, &moment, draw);
+            add(SwarmFaultKind::Newcomers, &start, draw);
         }
         if draw.once_in(3) {
             add(SwarmFaultKind::ConfigSet, &InjectionStart::at(0), draw);
@@ -209,7 +209,7 @@ impl FaultInjector {
         &self,
         (feature, side): (SwarmFaultKind, InjectionTargetNode),
         scene: &StableRoleInterval,
-        moment: InjectionStart,
+        start: InjectionStart,
         draw: &mut Draw,
     ) -> FaultInjection {
         let (node, other) = scene.pair(side, draw);
@@ -222,7 +222,7 @@ impl FaultInjector {
         };
         FaultInjection {
             feature,
-            moment,
+            start,
             nodes: [node, other],
             steps: site.steps(feature, draw),
         }

@@ -71,13 +71,13 @@ impl InjectionSite<'_> {
             SwarmFaultKind::ConfigSet => self.config_set(draw),
             SwarmFaultKind::Shutdown => self.shutdown(draw),
             SwarmFaultKind::SentinelFault => {
-                let who = if draw.once_in(2) {
+                let target = if draw.once_in(2) {
                     "sentinel/leader".to_owned()
                 } else {
                     self.sentinel(draw)
                 };
                 let kind = draw.one_of(&["pause", "crash", "host_down"]);
-                let action = fault_of(kind, &who, Default::default(), draw);
+                let action = fault_of(kind, &target, Default::default(), draw);
                 vec![InjectedAction::new(action).lasting(self.length(draw))]
             }
             SwarmFaultKind::SentinelFailover => {

@@ -149,9 +149,10 @@ fn format_trigger(plan: &Plan, trigger: Trigger) -> Value {
         Trigger::Sends(node, message) => (node, "sends", name(message)),
         Trigger::Receives(node, message) => (node, "receives", name(message)),
         Trigger::Real(_) => unreachable!("a search does not add triggers for real servers"),
-        Trigger::Says(who, what) => {
-            let who = who.map_or("sentinel".to_owned(), |one| format!("sentinel/{}", one.0));
-            return json!({"node": who, "says": what.name()});
+        Trigger::Says(sentinel, what) => {
+            let sentinel =
+                sentinel.map_or("sentinel".to_owned(), |one| format!("sentinel/{}", one.0));
+            return json!({"node": sentinel, "says": what.name()});
         }
     };
     json!({"node": plan.node_name(node), field: value})

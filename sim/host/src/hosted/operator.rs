@@ -27,7 +27,7 @@ pub(super) enum CommandOrigin {
 
 /// The meaning of a command for `WAIT`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum WaitRole {
+enum WaitProbeCommandKind {
     /// An unconditional `SET` of a key to a value.
     Set(String, String),
     /// `WAIT`, or a script that returns its result.
@@ -44,7 +44,7 @@ enum WaitRole {
 #[derive(Clone, Debug)]
 pub(super) struct OperatorCommand {
     origin: CommandOrigin,
-    role: WaitRole,
+    role: WaitProbeCommandKind,
 }
 
 impl OperatorCommand {
@@ -53,14 +53,18 @@ impl OperatorCommand {
         let name = words.first().copied().unwrap_or_default();
         let arguments = words.get(1..).unwrap_or_default();
         let role = match (&*name.to_ascii_uppercase(), arguments) {
-            ("SET", [key, value]) => WaitRole::Set((*key).to_owned(), (*value).to_owned()),
-            ("WAIT", _) => WaitRole::Wait,
-            ("EVAL" | "EVAL_RO", [script, ..]) if returns_wait(script) => WaitRole::Wait,
-            ("SELECT", [database]) => WaitRole::Select((*database).to_owned()),
-            ("EXEC", _) => WaitRole::Exec,
-            ("MULTI" | "DISCARD", _) => WaitRole::ClearsQueue,
-            ("RESET", _) => WaitRole::Reset,
-            _ => WaitRole::None,
+            ("SET", [key, value]) => {
+                WaitProbeCommandKind::Set((*key).to_owned(), (*value).to_owned())
+            }
+            ("WAIT", _) => WaitProbeCommandKind::Wait,
+            ("EVAL" | "EVAL_RO", [script, ..]) if returns_wait(script) => {
+                WaitProbeCommandKind::Wait
+            }
+            ("SELECT", [database]) => WaitProbeCommandKind::Select((*database).to_owned()),
+            ("EXEC", _) => WaitProbeCommandKind::Exec,
+            ("MULTI" | "DISCARD", _) => WaitProbeCommandKind::ClearsQueue,
+            ("RESET", _) => WaitProbeCommandKind::Reset,
+            _ => WaitProbeCommandKind::None,
         };
         OperatorCommand { origin, role }
     }
@@ -96,19 +100,24 @@ struct AcknowledgedSet {
 pub(super) struct OperatorSession {
     database: Option<String>,
     last_set: Option<AcknowledgedSet>,
-    queued: Vec<WaitRole>,
+    queued: Vec<WaitProbeCommandKind>,
 }
 
 impl OperatorSession {
     /// Takes in a reply. Returns the count of each `WAIT` in it, with the write that it covers.
-    fn reply(&mut self, now: Time, role: WaitRole, reply: &Resp) -> Vec<(u32, AcknowledgedSet)> {
+    fn reply(
+        &mut self,
+        now: Time,
+        role: WaitProbeCommandKind,
+        reply: &Resp,
+    ) -> Vec<(u32, AcknowledgedSet)> {
         if matches!(reply, Resp::Simple(status) if status == "QUEUED") {
             self.queued.push(role);
             return Vec::new();
         }
         // A transaction's writes are replicated at its end, so a `WAIT` inside does not cover them.
         let covered = self.last_set.clone();
-        let roles = if role == WaitRole::Exec {
+        let roles = if role == WaitProbeCommandKind::Exec {
             let replies = reply.items().unwrap_or_default();
             self.queued.drain(..).zip(replies).collect()
         } else {
@@ -117,7 +126,7 @@ impl OperatorSession {
         let mut waits = Vec::new();
         for (role, reply) in roles {
             match (role, reply) {
-                (WaitRole::Set(key, value), Resp::Simple(_)) => {
+                (WaitProbeCommandKind::Set(key, value), Resp::Simple(_)) => {
                     let database = self.database.clone();
                     self.last_set = Some(AcknowledgedSet {
                         database,
@@ -126,13 +135,17 @@ impl OperatorSession {
                         at: now,
                     });
                 }
-                (WaitRole::Wait, Resp::Int(count @ 1..)) => {
+                (WaitProbeCommandKind::Wait, Resp::Int(count @ 1..)) => {
                     let count = u32::try_from(*count).unwrap_or(u32::MAX);
                     waits.extend(covered.clone().map(|set| (count, set)));
                 }
-                (WaitRole::Select(database), Resp::Simple(_)) => self.database = Some(database),
-                (WaitRole::ClearsQueue, Resp::Simple(_)) => self.queued.clear(),
-                (WaitRole::Reset, Resp::Simple(_)) => *self = OperatorSession::default(),
+                (WaitProbeCommandKind::Select(database), Resp::Simple(_)) => {
+                    self.database = Some(database)
+                }
+                (WaitProbeCommandKind::ClearsQueue, Resp::Simple(_)) => self.queued.clear(),
+                (WaitProbeCommandKind::Reset, Resp::Simple(_)) => {
+                    *self = OperatorSession::default()
+                }
                 _ => {}
             }
         }

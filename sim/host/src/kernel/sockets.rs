@@ -34,9 +34,9 @@ impl EmulatedMachine {
         number: Sysno,
         arguments: [u64; 6],
     ) -> Option<SyscallResult> {
-        type Handler = fn(&mut EmulatedMachine, u32, FileId, [u64; 6]) -> SyscallResult;
+        type SocketCallHandler = fn(&mut EmulatedMachine, u32, FileId, [u64; 6]) -> SyscallResult;
         let [first, second, ..] = arguments;
-        let handler: Handler = match number {
+        let handler: SocketCallHandler = match number {
             Sysno::socket => return Some(self.socket(pid, arguments)),
             Sysno::pipe => return Some(self.pipe(pid, first, 0)),
             Sysno::pipe2 => return Some(self.pipe(pid, first, second)),

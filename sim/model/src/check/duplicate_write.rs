@@ -26,11 +26,11 @@ struct RepeatedExecution {
 }
 
 /// The client, the write, and the sequence number of the repetition within the run.
-type RepetitionKey = (ClientId, WriteId, u64);
+type DuplicateWriteKey = (ClientId, WriteId, u64);
 
 /// Sorts repetitions by the order in which they happened.
 fn in_order(
-    repeated: impl Iterator<Item = (RepetitionKey, RepeatedExecution)>,
+    repeated: impl Iterator<Item = (DuplicateWriteKey, RepeatedExecution)>,
 ) -> Vec<RepeatedExecution> {
     let mut all: Vec<_> = repeated.collect();
     all.sort_by_key(|((.., number), _)| *number);
@@ -40,7 +40,7 @@ fn in_order(
 pub(super) struct DuplicateWrite {
     plan: Arc<Plan>,
     /// The repetitions of open commands.
-    repeated: BTreeMap<RepetitionKey, RepeatedExecution>,
+    repeated: BTreeMap<DuplicateWriteKey, RepeatedExecution>,
     /// The number of repetitions so far.
     count: u64,
 }
@@ -57,7 +57,7 @@ impl Check for DuplicateWrite {
     }
 
     fn memory(&self) -> u64 {
-        memory::of_list::<(RepetitionKey, RepeatedExecution)>(self.repeated.len())
+        memory::of_list::<(DuplicateWriteKey, RepeatedExecution)>(self.repeated.len())
     }
 
     #[inline(always)]

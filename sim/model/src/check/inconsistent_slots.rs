@@ -74,7 +74,7 @@ impl Check for InconsistentSlots {
         }
         let views = state.inspections();
         let views = views.filter_map(|(node, inspection)| Some((node, inspection.slots.as_ref()?)));
-        let cluster = FinalCluster::new(&self.plan, views.collect());
+        let cluster = FinalClusterViews::new(&self.plan, views.collect());
         let found = [cluster.different_owners(), cluster.no_owner()];
         for (cause, node, what) in found.into_iter().flatten().chain(cluster.unreported()) {
             let why =
@@ -86,10 +86,10 @@ impl Check for InconsistentSlots {
 }
 
 /// The cause of a finding, its node and its first sentence.
-type Inconsistency = (Cause, Option<NodeId>, String);
+type SlotInconsistency = (Cause, Option<NodeId>, String);
 
 /// The views of the running nodes.
-struct FinalCluster<'a> {
+struct FinalClusterViews<'a> {
     plan: &'a Plan,
     views: Vec<(NodeId, &'a SlotView)>,
     /// All slots, split so that no view or listing changes within a range.
@@ -112,8 +112,8 @@ fn describe(SlotRange { first, last }: SlotRange) -> String {
     }
 }
 
-impl<'a> FinalCluster<'a> {
-    fn new(plan: &'a Plan, views: Vec<(NodeId, &'a SlotView)>) -> FinalCluster<'a> {
+impl<'a> FinalClusterViews<'a> {
+    fn new(plan: &'a Plan, views: Vec<(NodeId, &'a SlotView)>) -> FinalClusterViews<'a> {
         let listings = views.iter().flat_map(|(_, view)| {
             let replies = view.listings.iter().map(|(_, listing)| listing);
             replies.chain([&view.owners]).flatten()
@@ -132,7 +132,7 @@ impl<'a> FinalCluster<'a> {
             first: HashSlot(*first),
             last: HashSlot(next - 1),
         });
-        FinalCluster {
+        FinalClusterViews {
             plan,
             ranges: ranges.collect(),
             views,
@@ -140,7 +140,7 @@ impl<'a> FinalCluster<'a> {
     }
 
     /// Finds a node that contradicts another one about that node's own slots.
-    fn different_owners(&self) -> Option<Inconsistency> {
+    fn different_owners(&self) -> Option<SlotInconsistency> {
         let views = &self.views;
         // A large cluster has millions of pairs of nodes, but few distinct tables.
         let mut distinct: Vec<(&SlotListing, Vec<Option<NodeId>>)> = Vec::new();
@@ -189,7 +189,7 @@ impl<'a> FinalCluster<'a> {
     }
 
     /// Finds slots that every node has lost.
-    fn no_owner(&self) -> Option<Inconsistency> {
+    fn no_owner(&self) -> Option<SlotInconsistency> {
         let cluster = self.plan.cluster.as_ref()?;
         let unassigns = (self.plan.operators_commands())
             .any(|command| command.kind() == CommandKind::ClusterForget)
@@ -216,7 +216,7 @@ impl<'a> FinalCluster<'a> {
     }
 
     /// Finds the replies that omit slots of the node's own table.
-    fn unreported(&self) -> impl Iterator<Item = Inconsistency> {
+    fn unreported(&self) -> impl Iterator<Item = SlotInconsistency> {
         self.views.iter().flat_map(move |&(node, view)| {
             view.listings.iter().filter_map(move |(command, listing)| {
                 let (range, owner) = self.ranges.iter().find_map(|range| {

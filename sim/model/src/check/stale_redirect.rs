@@ -14,7 +14,7 @@ pub(super) struct StaleRedirect {
     plan: Arc<Plan>,
     most: u64,
     /// The number of stale redirects so far.
-    met: u64,
+    stale_count: u64,
 }
 
 impl Check for StaleRedirect {
@@ -25,7 +25,7 @@ impl Check for StaleRedirect {
         StaleRedirect {
             plan: plan.clone(),
             most: config.most,
-            met: 0,
+            stale_count: 0,
         }
     }
 
@@ -58,8 +58,8 @@ impl Check for StaleRedirect {
             Some(NodeAvailability::Gone) => (Cause::ToDeadNode, "which was not running"),
             None => (Cause::ToNobody, "where no server of the scenario listens"),
         };
-        self.met += 1;
-        if self.met <= self.most {
+        self.stale_count += 1;
+        if self.stale_count <= self.most {
             return;
         }
         findings.affected(cause, client);

@@ -5,7 +5,7 @@
 //! write whose value was returned. So a read that two overlapping writes could explain is never
 //! stale.
 
-use super::history::{CommandRef, CompletedRead, HistoryEvent, HistoryScope};
+use super::history::{CheckedReadersAndKeys, CommandRef, CompletedRead, HistoryEvent};
 use crate::trace::Event;
 use rebound_client::{WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -74,7 +74,7 @@ pub struct StaleValue {
 /// Finds stale reads in a stream of trace events.
 #[derive(Debug)]
 pub struct StaleReadDetector {
-    scope: HistoryScope,
+    scope: CheckedReadersAndKeys,
     writes: Vec<WriteRecord>,
     keys: Vec<KeyVersions>,
     acknowledged: Vec<AcknowledgedWrite>,
@@ -87,7 +87,7 @@ impl StaleReadDetector {
     /// so.
     pub fn new(plan: &Plan) -> StaleReadDetector {
         StaleReadDetector {
-            scope: HistoryScope::new(plan, plan.checks.stale_read.readonly_clients),
+            scope: CheckedReadersAndKeys::new(plan, plan.checks.stale_read.readonly_clients),
             writes: Vec::new(),
             keys: Vec::new(),
             acknowledged: Vec::new(),

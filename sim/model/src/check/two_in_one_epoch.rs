@@ -11,7 +11,7 @@ use rebound_server::valkey::{ClusterEvent, NodeId, ServerEvent};
 
 /// The way in which a node obtained a config epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum EpochSource {
+enum ConfigEpochSource {
     /// It won an election.
     Won,
     /// It bumped the epoch itself: after `TAKEOVER`, `SETSLOT`, or an epoch collision.
@@ -24,7 +24,7 @@ struct EpochClaim {
     at: Time,
     node: NodeId,
     epoch: u64,
-    how: EpochSource,
+    how: ConfigEpochSource,
 }
 
 pub(super) struct TwoInOneEpoch {
@@ -52,9 +52,9 @@ impl Check for TwoInOneEpoch {
             return;
         };
         let (epoch, how) = if let ClusterEvent::ElectionWon { epoch } = what {
-            (epoch, EpochSource::Won)
+            (epoch, ConfigEpochSource::Won)
         } else if let ClusterEvent::EpochTaken { epoch, .. } = what {
-            (epoch, EpochSource::Taken)
+            (epoch, ConfigEpochSource::Taken)
         } else {
             return;
         };
@@ -68,11 +68,10 @@ impl Check for TwoInOneEpoch {
         let same = |other: &&EpochClaim| other.epoch == claim.epoch && other.node != claim.node;
         if let Some(first) = self.claims.iter().find(same) {
             let cause = match (first.how, claim.how) {
-                (EpochSource::Won, EpochSource::Won) => Cause::BothWon,
-                (EpochSource::Won, EpochSource::Taken) | (EpochSource::Taken, EpochSource::Won) => {
-                    Cause::WonAndTaken
-                }
-                (EpochSource::Taken, EpochSource::Taken) => Cause::BothTaken,
+                (ConfigEpochSource::Won, ConfigEpochSource::Won) => Cause::BothWon,
+                (ConfigEpochSource::Won, ConfigEpochSource::Taken)
+                | (ConfigEpochSource::Taken, ConfigEpochSource::Won) => Cause::WonAndTaken,
+                (ConfigEpochSource::Taken, ConfigEpochSource::Taken) => Cause::BothTaken,
             };
             findings.add(cause, || {
                 let why = self.describe(first, &claim, state);
@@ -93,12 +92,12 @@ impl TwoInOneEpoch {
         };
         let epoch = first.epoch;
         let had = match first.how {
-            EpochSource::Won => "had won it",
-            EpochSource::Taken => "had bumped to that epoch",
+            ConfigEpochSource::Won => "had won it",
+            ConfigEpochSource::Taken => "had bumped to that epoch",
         };
         let now = match second.how {
-            EpochSource::Won => format!("won the election of epoch {epoch}"),
-            EpochSource::Taken => format!("bumped its config epoch to {epoch}"),
+            ConfigEpochSource::Won => format!("won the election of epoch {epoch}"),
+            ConfigEpochSource::Taken => format!("bumped its config epoch to {epoch}"),
         };
         format!(
             "{} {now}, though {} {had} at {}. In that epoch {} had voted for {}, and {} for {}.",

@@ -13,7 +13,7 @@ use rebound_server::valkey::{BusDirection, NodeId};
 #[derive(Clone, Debug)]
 pub(super) struct ActivePathFault {
     undo: FaultUndo,
-    over: bool,
+    has_ended: bool,
 }
 
 /// The action that ends a fault.
@@ -264,7 +264,7 @@ impl ActiveRun<'_> {
 
     /// Returns whether any fault is in effect.
     pub(super) fn has_active_fault(&self) -> bool {
-        self.state.active.iter().any(|active| !active.over)
+        self.state.active.iter().any(|active| !active.has_ended)
     }
 
     fn impair_path(&mut self, from: HostId, to: HostId, fault: PathFault, sched: &mut Scheduler) {
@@ -298,7 +298,7 @@ impl ActiveRun<'_> {
     /// Applies the highest loss rate among the active faults of a path.
     fn update_loss(&mut self, from: HostId, to: HostId) {
         let plan = &self.state.plan;
-        let lasting = self.state.active.iter().filter(|active| !active.over);
+        let lasting = self.state.active.iter().filter(|active| !active.has_ended);
         let odds = lasting.filter_map(|active| match &active.undo {
             FaultUndo::Paths(paths, PathFault::Loss(odds)) if plan.joins(paths, from, to) => {
                 Some(*odds)
@@ -322,9 +322,10 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let index = self.state.active.len() as u16;
-        self.state
-            .active
-            .push(ActivePathFault { undo, over: false });
+        self.state.active.push(ActivePathFault {
+            undo,
+            has_ended: false,
+        });
         sched.schedule(sched.now() + lasts, ScheduledEvent::FaultOver(index).into());
     }
 
@@ -398,7 +399,7 @@ impl ActiveRun<'_> {
     /// Ends an active fault, unless healing has ended it already.
     pub(super) fn end_fault(&mut self, index: u16, sched: &mut Scheduler) {
         let active = &mut self.state.active[usize::from(index)];
-        if std::mem::replace(&mut active.over, true) {
+        if std::mem::replace(&mut active.has_ended, true) {
             return;
         }
         let undo = active.undo.clone();

@@ -24,7 +24,7 @@ pub(super) fn split_index(path: &str) -> Option<(usize, &str)> {
 }
 
 /// A value that [`remove`] has taken out of a document.
-pub(super) struct RemovedValue {
+pub(super) struct RemovedJsonValue {
     pub path: String,
     /// The path of the list or object that held it.
     pub parent: String,
@@ -33,12 +33,12 @@ pub(super) struct RemovedValue {
 }
 
 /// Removes the value at `path`, or else its nearest ancestor. Returns `None` for the root.
-pub(super) fn remove(document: &mut Value, path: &str) -> Option<RemovedValue> {
+pub(super) fn remove(document: &mut Value, path: &str) -> Option<RemovedJsonValue> {
     remove_below(document, path, path)
 }
 
-fn remove_below(value: &mut Value, path: &str, rest: &str) -> Option<RemovedValue> {
-    let removed = |after: &str, index| RemovedValue {
+fn remove_below(value: &mut Value, path: &str, rest: &str) -> Option<RemovedJsonValue> {
+    let removed = |after: &str, index| RemovedJsonValue {
         path: path[..path.len() - after.len()].to_owned(),
         parent: path[..path.len() - rest.len()].to_owned(),
         index,

@@ -35,7 +35,7 @@ pub(super) const SENTINEL_SETTINGS: [(&str, &str, bool); 5] = [
 
 /// The outcome of [`normalize`].
 #[derive(Default)]
-pub(super) struct Normalization {
+pub(super) struct NormalizedScenario {
     /// The canonical and the written path of each renamed field.
     renamed: Vec<(String, String)>,
     /// The errors, at written paths.
@@ -48,8 +48,8 @@ pub(super) struct Normalization {
 }
 
 /// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
-pub(super) fn normalize(document: &mut Value) -> Normalization {
-    let mut state = Normalization::default();
+pub(super) fn normalize(document: &mut Value) -> NormalizedScenario {
+    let mut state = NormalizedScenario::default();
     let Some(root) = document.as_object_mut() else {
         return state;
     };
@@ -101,7 +101,7 @@ fn entries<'d>(
         .filter_map(move |(index, item)| Some((format!("{key}[{index}]"), item.as_object_mut()?)))
 }
 
-impl Normalization {
+impl NormalizedScenario {
     /// Returns `path` with the keys that the author wrote.
     pub fn written_path(&self, path: &str) -> String {
         let unexpanded = self.node_origins.written_path(path);

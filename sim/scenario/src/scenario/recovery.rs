@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::error::FieldError;
-use super::json_path::{RemovedValue, remove, split_index, strip_key};
+use super::json_path::{RemovedJsonValue, remove, split_index, strip_key};
 use rebound_server::text::nearest;
 
 /// The maximum number of times that a document is validated again.
@@ -87,7 +87,7 @@ fn dependents(path: &str) -> Vec<String> {
 }
 
 /// Converts a path in the document after `removals` to the path in the original document.
-fn original_path(path: &str, removals: &[RemovedValue]) -> String {
+fn original_path(path: &str, removals: &[RemovedJsonValue]) -> String {
     removals
         .iter()
         .rev()

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::client::ClientId;
 
-use super::resends::LogicalCommand;
+use super::resends::ApplicationCommand;
 use crate::resp::Arg;
 use crate::transcript::SessionTranscript;
 
@@ -21,7 +21,7 @@ const OTHERS: &str = "others";
 /// such as one to a Sentinel, belongs to the only client, or to the only client with its library.
 pub(super) fn clients(
     transcript: &SessionTranscript,
-    commands: &[LogicalCommand],
+    commands: &[ApplicationCommand],
 ) -> (Vec<String>, Vec<ClientId>) {
     let conn_names = connection_names(transcript, commands);
     let mut names: Vec<&str> = Vec::new();
@@ -66,7 +66,10 @@ fn intern_name<'a>(names: &mut Vec<&'a str>, name: &'a str) -> usize {
 }
 
 /// Returns a client name for each connection.
-fn connection_names(transcript: &SessionTranscript, commands: &[LogicalCommand]) -> Vec<String> {
+fn connection_names(
+    transcript: &SessionTranscript,
+    commands: &[ApplicationCommand],
+) -> Vec<String> {
     // Union-find over connections, with the first of each set as its root.
     let mut parents: Vec<usize> = (0..transcript.connections.len()).collect();
     let root = |parents: &mut [usize], mut conn: usize| {

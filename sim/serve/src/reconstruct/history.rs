@@ -10,7 +10,7 @@ use std::ops::Range;
 use rebound_sim::client::{ReadResult, WriteRange};
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, StoredValue, WriteId};
 
-use super::resends::LogicalCommand;
+use super::resends::ApplicationCommand;
 use crate::transcript::{RequestReplyExchange, SessionTranscript};
 
 /// A command in the form that those checks need.
@@ -35,7 +35,7 @@ pub(crate) struct KeyOperations {
 }
 
 /// A successful `GET`, `SET`, `DEL` or `INCR` without options.
-struct SimpleCommand<'a> {
+struct SimpleKeyCommand<'a> {
     call: ExternalRequestId,
     exchange: &'a RequestReplyExchange,
     key: u32,
@@ -44,7 +44,10 @@ struct SimpleCommand<'a> {
 }
 
 impl KeyOperations {
-    pub(super) fn of(transcript: &SessionTranscript, commands: &[LogicalCommand]) -> KeyOperations {
+    pub(super) fn of(
+        transcript: &SessionTranscript,
+        commands: &[ApplicationCommand],
+    ) -> KeyOperations {
         let simple = commands.iter().filter_map(|command| {
             let call = command.last().calls[0];
             let exchange = transcript.exchange(call);
@@ -52,7 +55,7 @@ impl KeyOperations {
                 .subject
                 .filter(|_| exchange.error_code().is_none())?;
             let write = exchange.writes.clone().next().map(WriteId);
-            Some(SimpleCommand {
+            Some(SimpleKeyCommand {
                 call,
                 exchange,
                 key,
@@ -60,7 +63,7 @@ impl KeyOperations {
                 write,
             })
         });
-        let mut simple: Vec<SimpleCommand> = simple.collect();
+        let mut simple: Vec<SimpleKeyCommand> = simple.collect();
         let left_out = excluded_keys(transcript, &simple);
         simple.retain(|it| !left_out.contains(&it.key));
         let mut history = KeyOperations {
@@ -107,7 +110,7 @@ impl KeyOperations {
         history
     }
 
-    pub(super) fn operation(&self, command: &LogicalCommand) -> Option<KeyOperation> {
+    pub(super) fn operation(&self, command: &ApplicationCommand) -> Option<KeyOperation> {
         self.operations.get(&command.last().calls[0]).copied()
     }
 
@@ -129,7 +132,7 @@ impl KeyOperations {
 }
 
 /// Returns the keys that something else has written, or that were both set and incremented.
-fn excluded_keys(transcript: &SessionTranscript, simple: &[SimpleCommand]) -> BTreeSet<u32> {
+fn excluded_keys(transcript: &SessionTranscript, simple: &[SimpleKeyCommand]) -> BTreeSet<u32> {
     let [set, counted] = [CommandKind::Set, CommandKind::Incr].map(|kind| {
         let own = simple.iter().filter(|it| it.exchange.kind == kind);
         own.map(|it| it.key).collect::<BTreeSet<u32>>()

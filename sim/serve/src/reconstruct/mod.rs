@@ -20,7 +20,7 @@ use rebound_sim::valkey::{AddressBook, CommandKind, ExternalRequestId, RequestTa
 
 use self::attempts::RequestAttemptOutcome;
 use self::history::KeyOperations;
-use self::resends::{LogicalCommand, MAX_RESEND_DELAY, follows};
+use self::resends::{ApplicationCommand, MAX_RESEND_DELAY, follows};
 use crate::step::SessionEndReason;
 use crate::transcript::{BridgeInputEvent, SessionTranscript, SubscriptionEvent};
 
@@ -84,7 +84,7 @@ impl ReconstructedCommands {
             digest: Some(digest),
             ..ReconstructedCommands::default()
         };
-        let mut own: BTreeMap<ClientId, Vec<&LogicalCommand>> = BTreeMap::new();
+        let mut own: BTreeMap<ClientId, Vec<&ApplicationCommand>> = BTreeMap::new();
         for command in &commands {
             own.entry(known.owner(command.last().connection))
                 .or_default()
@@ -127,7 +127,7 @@ impl ReconstructedCommands {
         &mut self,
         transcript: &SessionTranscript,
         (client, number): (ClientId, u32),
-        command: &LogicalCommand,
+        command: &ApplicationCommand,
         last_issue: BridgeInputEvent,
     ) {
         let (last, issued) = (command.last(), command.attempts[0].begun);
@@ -196,7 +196,7 @@ impl ReconstructedCommands {
         &mut self,
         transcript: &SessionTranscript,
         (client, number): (ClientId, u32),
-        command: &LogicalCommand,
+        command: &ApplicationCommand,
     ) -> (u32, u32) {
         let (mut hops, mut bounces, mut redirected_by) = (0, 0, BTreeSet::new());
         for pair in command.attempts.windows(2) {
@@ -229,7 +229,7 @@ impl ReconstructedCommands {
     fn add_repeats(
         &mut self,
         transcript: &SessionTranscript,
-        command: &LogicalCommand,
+        command: &ApplicationCommand,
         known_as: WriteId,
     ) {
         let args = |calls: &[ExternalRequestId]| -> Vec<_> {
@@ -284,7 +284,7 @@ impl ReconstructedCommands {
 /// been about to resend it. It then counts as unfinished instead of failed.
 fn is_cut_off(
     transcript: &SessionTranscript,
-    command: &LogicalCommand,
+    command: &ApplicationCommand,
     hops: u32,
     last_issue: BridgeInputEvent,
 ) -> bool {

@@ -20,7 +20,7 @@ const MAX_CANDIDATES: usize = 1_000;
 
 /// A command of an application, with all its attempts.
 #[derive(Debug)]
-pub(super) struct LogicalCommand<'a> {
+pub(super) struct ApplicationCommand<'a> {
     /// In order, and at least one. All but the last have failed.
     pub attempts: Vec<&'a RequestAttempt<'a>>,
     /// True if the client repeats commands of this kind verbatim, as with `INCR visits` in a loop.
@@ -28,7 +28,7 @@ pub(super) struct LogicalCommand<'a> {
     pub is_repetitive: bool,
 }
 
-impl<'a> LogicalCommand<'a> {
+impl<'a> ApplicationCommand<'a> {
     pub(super) fn last(&self) -> &'a RequestAttempt<'a> {
         self.attempts[self.attempts.len() - 1]
     }
@@ -42,7 +42,7 @@ type RequestSignature<'a> = (Option<&'a Arg>, CommandKind, &'a [Arg]);
 pub(super) fn commands<'a>(
     transcript: &'a SessionTranscript,
     attempts: &'a [RequestAttempt<'a>],
-) -> Vec<LogicalCommand<'a>> {
+) -> Vec<ApplicationCommand<'a>> {
     let label = |attempt: &RequestAttempt| transcript.connection(attempt.connection).client.label();
     let signature = |attempt: &RequestAttempt<'a>| (label(attempt), attempt.kind, attempt.args);
     let sender = |attempt: &RequestAttempt| label(attempt).ok_or(attempt.connection);
@@ -54,7 +54,7 @@ pub(super) fn commands<'a>(
     });
     // A concurrent client may issue other commands without having given up on a failed one.
     let concurrent: BTreeSet<_> = overlapping.map(sender).collect();
-    let mut commands: Vec<LogicalCommand> = Vec::new();
+    let mut commands: Vec<ApplicationCommand> = Vec::new();
     let mut failed: BTreeMap<RequestSignature, Vec<usize>> = BTreeMap::new();
     let mut last_issue = BTreeMap::new();
     for attempt in attempts {
@@ -84,7 +84,7 @@ pub(super) fn commands<'a>(
         });
         let place = resent.unwrap_or_else(|| {
             last_issue.insert(sender(attempt), attempt.begun);
-            commands.push(LogicalCommand {
+            commands.push(ApplicationCommand {
                 attempts: Vec::new(),
                 is_repetitive,
             });

@@ -55,14 +55,14 @@ impl Sentinel {
     pub(super) fn add_instance(
         &mut self,
         id: InstanceId,
-        met: SentinelEvent,
+        discovery_event: SentinelEvent,
         ctx: &mut Context<'_>,
     ) {
         let mut instance = MonitoredInstance::new(id);
         instance.reinit(role_of(id, self.primary), ctx.now);
         self.insert_at_random(self.instances.len(), ctx);
         self.instances.push(instance);
-        self.emit(met, id, ctx);
+        self.emit(discovery_event, id, ctx);
         self.flush_config(ctx);
     }
 }

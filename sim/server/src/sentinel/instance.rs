@@ -44,7 +44,7 @@ pub(super) enum ReplicaReconfState {
 /// The times at which a Sentinel that was running before time zero next sends each periodic
 /// command. Each is used once, and the command's period counts from then on.
 #[derive(Copy, Clone, Debug, Default)]
-pub(super) struct TimerPhases {
+pub(super) struct PeriodicCommandOffsets {
     pub(super) info: Option<Time>,
     pub(super) ping: Option<Time>,
     pub(super) hello: Option<Time>,
@@ -77,7 +77,7 @@ pub(super) struct MonitoredInstance {
     pub(super) published_at: Option<Time>,
     /// `info_refresh`
     pub(super) info_at: Option<Time>,
-    pub(super) phases: TimerPhases,
+    pub(super) phases: PeriodicCommandOffsets,
     /// `runid`
     pub(super) run_id: Option<u32>,
     /// `SRI_PRIMARY_REBOOT`: the time when the primary's restart was detected. `PONG` clears it.
@@ -123,7 +123,7 @@ impl MonitoredInstance {
             heard_at: None,
             published_at: None,
             info_at: None,
-            phases: TimerPhases::default(),
+            phases: PeriodicCommandOffsets::default(),
             run_id: None,
             rebooted_at: None,
             role: Role::Primary,

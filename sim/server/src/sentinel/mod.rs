@@ -43,7 +43,7 @@ use std::collections::BTreeMap;
 
 use self::election::VoteState;
 use self::failover::FailoverProgress;
-use self::instance::{MonitoredInstance, TimerPhases};
+use self::instance::{MonitoredInstance, PeriodicCommandOffsets};
 use crate::valkey::{ClientIndex, NodeId, Role};
 use rebound_engine::{DefaultChoice, Distribution, Duration, Time};
 
@@ -267,7 +267,7 @@ impl Sentinel {
             let phase = ctx.chooser.below(ctx.tick_stream, topic, period.0);
             (phase > 0).then_some(ctx.now + Duration(phase))
         };
-        let phases = TimerPhases {
+        let phases = PeriodicCommandOffsets {
             info: first("info", self.config.timers.info_period),
             hello: first("hello", self.config.timers.publish_period),
             ping: first("ping", self.ping_period()),

@@ -40,7 +40,7 @@ pub enum SentinelRelease {
 
 /// The condition for sending `FAILOVER ABORT` before `REPLICAOF`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum AbortPolicy {
+pub(super) enum FailoverAbortPolicy {
     /// The release does not know the command.
     Never,
     /// As in 9.0.0.
@@ -86,14 +86,14 @@ impl SentinelRelease {
         !matches!(self, SentinelRelease::V8_0)
     }
 
-    pub(super) const fn abort_policy(self) -> AbortPolicy {
+    pub(super) const fn abort_policy(self) -> FailoverAbortPolicy {
         match self {
-            SentinelRelease::V8_0 => AbortPolicy::Never,
-            SentinelRelease::V9_0_0 => AbortPolicy::Always,
+            SentinelRelease::V8_0 => FailoverAbortPolicy::Never,
+            SentinelRelease::V9_0_0 => FailoverAbortPolicy::Always,
             SentinelRelease::V9_0_1
             | SentinelRelease::V9_0
             | SentinelRelease::V9_1_0
-            | SentinelRelease::V9_1 => AbortPolicy::InFailover,
+            | SentinelRelease::V9_1 => FailoverAbortPolicy::InFailover,
         }
     }
 

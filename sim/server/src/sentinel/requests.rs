@@ -5,7 +5,7 @@ use super::Sentinel;
 use super::instance::InstanceLink;
 use super::interface::{ConnSlot, Context, Effect};
 use super::monitor::RequestKind;
-use super::release::AbortPolicy;
+use super::release::FailoverAbortPolicy;
 use crate::valkey::{AddressBook, ClientType, Command, NodeId, PauseKind, Request};
 use rebound_engine::Duration;
 
@@ -63,9 +63,9 @@ impl Sentinel {
     ) -> bool {
         // REPLICAOF is refused in a failover.
         let aborts = match self.config.release.abort_policy() {
-            AbortPolicy::Never => false,
-            AbortPolicy::Always => true,
-            AbortPolicy::InFailover => self.instances[index].failing_over,
+            FailoverAbortPolicy::Never => false,
+            FailoverAbortPolicy::Always => true,
+            FailoverAbortPolicy::InFailover => self.instances[index].failing_over,
         };
         let abort = aborts.then_some(Command::FailoverAbort);
         let commands = abort.into_iter().chain([

@@ -40,7 +40,7 @@ enum FailureFlag {
 
 /// One node's decision about another.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum PeerDecision {
+pub(super) enum DecisionAboutPeer {
     /// The node timeout has passed without contact (`PFAIL`).
     PossiblyFailing,
     /// The peer is marked `FAIL`.
@@ -51,18 +51,18 @@ pub(super) enum PeerDecision {
     Vote(u64),
 }
 
-impl PeerDecision {
+impl DecisionAboutPeer {
     /// Returns the peer that an event is about and the decision, if the event is one.
-    pub(super) fn of(what: ClusterEvent) -> Option<(NodeId, PeerDecision)> {
+    pub(super) fn of(what: ClusterEvent) -> Option<(NodeId, DecisionAboutPeer)> {
         if let ClusterEvent::PossiblyFailing { peer } = what {
-            Some((peer, PeerDecision::PossiblyFailing))
+            Some((peer, DecisionAboutPeer::PossiblyFailing))
         } else if let ClusterEvent::Failed { peer } = what {
-            Some((peer, PeerDecision::Failed))
+            Some((peer, DecisionAboutPeer::Failed))
         } else if let ClusterEvent::Reachable { peer } | ClusterEvent::NodeForgotten { peer } = what
         {
-            Some((peer, PeerDecision::None))
+            Some((peer, DecisionAboutPeer::None))
         } else if let ClusterEvent::Voted { to, epoch } = what {
-            Some((to, PeerDecision::Vote(epoch)))
+            Some((to, DecisionAboutPeer::Vote(epoch)))
         } else {
             None
         }
@@ -121,12 +121,12 @@ impl ClusterMembershipView {
     }
 
     /// Applies node `by`'s decision about this node. Returns `true` if the state changed.
-    pub(super) fn on_peer_decision(&mut self, by: NodeId, decision: PeerDecision) -> bool {
+    pub(super) fn on_peer_decision(&mut self, by: NodeId, decision: DecisionAboutPeer) -> bool {
         let flag = match decision {
-            PeerDecision::PossiblyFailing => Some(FailureFlag::PossiblyFailing),
-            PeerDecision::Failed => Some(FailureFlag::Failed),
-            PeerDecision::None => None,
-            PeerDecision::Vote(under) => {
+            DecisionAboutPeer::PossiblyFailing => Some(FailureFlag::PossiblyFailing),
+            DecisionAboutPeer::Failed => Some(FailureFlag::Failed),
+            DecisionAboutPeer::None => None,
+            DecisionAboutPeer::Vote(under) => {
                 if let Some(ElectionPhase::Asks { epoch, votes }) = &mut self.election {
                     *votes += u64::from(*epoch == under);
                 }

@@ -24,7 +24,7 @@ pub(crate) use network::{ConnectAttemptId, SentMessage, SentMessageId};
 
 use std::sync::{Arc, OnceLock};
 
-use cluster::PeerDecision;
+use cluster::DecisionAboutPeer;
 use network::NetworkView;
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
@@ -373,7 +373,7 @@ impl RunState {
             }
             ServerEvent::Cluster(what) => {
                 let changed = own.membership.on_event(node, what);
-                if let Some((other, decision)) = PeerDecision::of(what) {
+                if let Some((other, decision)) = DecisionAboutPeer::of(what) {
                     let other_node = &mut self.nodes[usize::from(other.0)];
                     if other_node.membership.on_peer_decision(node, decision) {
                         self.mark_changed(ChangedHost::Node(other));
@@ -506,7 +506,7 @@ impl RunState {
         for index in 0..self.nodes.len() {
             if self.nodes[index]
                 .membership
-                .on_peer_decision(of, PeerDecision::None)
+                .on_peer_decision(of, DecisionAboutPeer::None)
             {
                 self.mark_changed(ChangedHost::Node(NodeId(index as u16)));
             }

@@ -29,7 +29,7 @@ pub(crate) struct SentMessage {
 }
 
 /// One direction of a connection, identified by its sender.
-type Direction = (ConnId, HostId);
+type OneWayConnection = (ConnId, HostId);
 
 /// All connections and undelivered messages.
 #[derive(Clone, Debug, Default)]
@@ -39,9 +39,9 @@ pub(crate) struct NetworkView {
     connections: BTreeMap<ConnId, ConnectionView>,
     /// Pending connection attempts, oldest first.
     dialling: BTreeMap<(HostId, HostId), VecDeque<ConnId>>,
-    in_flight: BTreeMap<Direction, VecDeque<SentMessage>>,
+    in_flight: BTreeMap<OneWayConnection, VecDeque<SentMessage>>,
     /// Directions whose receiver has seen the connection close, or has died.
-    over: BTreeSet<Direction>,
+    closed_directions: BTreeSet<OneWayConnection>,
     lost: Vec<SentMessage>,
 }
 
@@ -96,7 +96,7 @@ impl NetworkView {
             self.remove_pending(conn, learner, sender);
         }
         let direction = (conn, sender);
-        self.over.insert(direction);
+        self.closed_directions.insert(direction);
         let lost = self.in_flight.remove(&direction).unwrap_or_default();
         let count = lost.len();
         self.lost.extend(lost);
@@ -112,7 +112,7 @@ impl NetworkView {
         };
         let before = self.lost.len();
         for (direction, flights) in self.in_flight.extract_if(.., |_, flights| to_host(flights)) {
-            self.over.insert(direction);
+            self.closed_directions.insert(direction);
             self.lost.extend(flights);
         }
         self.lost.len() - before
@@ -127,8 +127,8 @@ impl NetworkView {
             sending: *sending,
         };
         let direction = (sending.conn, sending.from);
-        let over = self.over.contains(&direction);
-        if over {
+        let is_closed = self.closed_directions.contains(&direction);
+        if is_closed {
             self.lost.push(flight);
         } else {
             self.in_flight
@@ -136,7 +136,7 @@ impl NetworkView {
                 .or_default()
                 .push_back(flight);
         }
-        (id, !over)
+        (id, !is_closed)
     }
 
     /// Removes and returns the oldest in-flight message of one direction.

@@ -6,7 +6,7 @@ use rebound_sim::valkey::InjectedDefect;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::runs::{HostedTrial, SeededRuns};
+use super::runs::{ScenarioOnRealServer, SeededRuns};
 use crate::exit::{Exit, Failure};
 
 /// A defect that changes no metric in this many seeds is left to other scenarios.
@@ -33,7 +33,7 @@ pub struct DefectDetection {
 /// Tries each defect that no earlier scenario has detected, and updates `detections`. `baseline` is
 /// the comparison with the `sound` model.
 pub(super) fn detect(
-    trial: &mut HostedTrial<'_>,
+    trial: &mut ScenarioOnRealServer<'_>,
     sound: &mut SeededRuns,
     baseline: &DistributionComparison,
     test: SequentialTest,

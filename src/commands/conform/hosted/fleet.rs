@@ -31,7 +31,7 @@ pub struct DifferenceKind {
 
 /// A random scenario on one server, against one behaviour.
 #[derive(Copy, Clone)]
-struct FleetCase {
+struct RandomScenarioCase {
     seed: u64,
     server: usize,
     behaviour: &'static Behaviour,
@@ -77,7 +77,7 @@ impl HostedComparisons<'_> {
             });
             self.skip_if_unsupported(outcome, &plan.name, server, results)?;
             for (behaviour, run, stage) in compared {
-                let case = FleetCase {
+                let case = RandomScenarioCase {
                     seed,
                     server,
                     behaviour,
@@ -92,7 +92,7 @@ impl HostedComparisons<'_> {
     /// Completes `run`. A difference is added to `kinds`, saved, and minimised if its kind is new.
     fn triage(
         &self,
-        case: FleetCase,
+        case: RandomScenarioCase,
         scenario: &Value,
         mut run: ConformRun,
         compared: &DistributionComparison,
@@ -159,7 +159,7 @@ impl HostedComparisons<'_> {
     /// comparison in `best`.
     fn minimise(
         &self,
-        case: FleetCase,
+        case: RandomScenarioCase,
         scenario: Value,
         kind: &str,
         test: SequentialTest,

@@ -30,7 +30,7 @@ use crate::exit::{Exit, Failure};
 use crate::interrupts;
 use crate::output::Output;
 use crate::panic::catch;
-use runs::HostedTrial;
+use runs::ScenarioOnRealServer;
 
 const PROGRESS: &str = "{bar:24} {pos}/{len} scenarios  {msg}";
 
@@ -173,8 +173,8 @@ impl HostedComparisons<'_> {
         Ok(())
     }
 
-    fn trial(&self, server: usize, plan: &Plan) -> Result<HostedTrial<'_>, Failure> {
+    fn trial(&self, server: usize, plan: &Plan) -> Result<ScenarioOnRealServer<'_>, Failure> {
         let jobs = usize::from(self.arguments.jobs);
-        HostedTrial::new(self.servers, server, plan, self.seeds.clone(), jobs)
+        ScenarioOnRealServer::new(self.servers, server, plan, self.seeds.clone(), jobs)
     }
 }

@@ -63,13 +63,13 @@ impl RunSource for SeededRuns {
 }
 
 /// One scenario on one server, whose runs serve any number of comparisons.
-pub struct HostedTrial<'a> {
+pub struct ScenarioOnRealServer<'a> {
     pub binary: &'a ServerBinary,
     pub real: SeededRuns,
     left_out: Vec<UnsupportedPart>,
 }
 
-impl<'a> HostedTrial<'a> {
+impl<'a> ScenarioOnRealServer<'a> {
     /// Prepares `plan` for the binary with the index `server`.
     ///
     /// # Errors
@@ -80,7 +80,7 @@ impl<'a> HostedTrial<'a> {
         plan: &Plan,
         seeds: Range<u64>,
         jobs: usize,
-    ) -> Result<HostedTrial<'a>, Failure> {
+    ) -> Result<ScenarioOnRealServer<'a>, Failure> {
         let (binary, mut plan) = (&servers.binaries[server], plan.clone());
         let (behaviour, left_out) = servers.assign(server, &mut plan)?;
         let cannot = |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
@@ -91,7 +91,7 @@ impl<'a> HostedTrial<'a> {
             jobs,
             runs: Vec::new(),
         };
-        Ok(HostedTrial {
+        Ok(ScenarioOnRealServer {
             binary,
             real,
             left_out,

@@ -7,7 +7,7 @@ use crate::render::text::format::{grouped, short_span};
 
 /// A histogram bin for the values in `from..to`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Bin {
+pub struct HistogramBin {
     /// The inclusive lower bound.
     pub from: u64,
     /// The exclusive upper bound.
@@ -22,7 +22,7 @@ pub struct BinSeries<'a> {
     /// The CSS class that sets the colour.
     pub class: &'a str,
     /// The bins, in ascending order.
-    pub columns: Vec<Bin>,
+    pub columns: Vec<HistogramBin>,
 }
 
 /// The labels and unit of a histogram's axes.
@@ -104,7 +104,7 @@ pub fn histogram(width: ChartWidth, axes: HistogramAxes<'_>, series: &[BinSeries
     svg
 }
 
-fn tooltip(axes: HistogramAxes<'_>, name: &str, column: &Bin) -> String {
+fn tooltip(axes: HistogramAxes<'_>, name: &str, column: &HistogramBin) -> String {
     format!(
         "{}: {} {name}",
         range(axes.unit, column),
@@ -113,7 +113,7 @@ fn tooltip(axes: HistogramAxes<'_>, name: &str, column: &Bin) -> String {
 }
 
 /// Describes a bin's range, such as `1,024 to 1,535`.
-pub fn range(unit: AxisUnit, column: &Bin) -> String {
+pub fn range(unit: AxisUnit, column: &HistogramBin) -> String {
     match unit {
         AxisUnit::Count if column.to <= column.from + 1 => grouped(column.from),
         AxisUnit::Count => format!("{} to {}", grouped(column.from), grouped(column.to - 1)),
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_column_says_which_values_it_has() {
-        let of = |from, to| Bin { from, to, count: 1 };
+        let of = |from, to| HistogramBin { from, to, count: 1 };
         assert_eq!(range(AxisUnit::Count, &of(0, 1)), "0");
         assert_eq!(range(AxisUnit::Count, &of(1_024, 1_536)), "1,024 to 1,535");
         assert_eq!(range(AxisUnit::Nanos, &of(0, 1)), "none");

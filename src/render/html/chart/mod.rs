@@ -20,7 +20,7 @@ use super::{Markup, markup};
 pub use axis::{AxisUnit, label};
 pub use commands::{CommandRateScale, CommandRates, command_rates};
 pub use heat::{HeatMapData, heat_map};
-pub use histogram::{Bin, BinSeries, HistogramAxes, histogram, range};
+pub use histogram::{BinSeries, HistogramAxes, HistogramBin, histogram, range};
 pub use intervals::{IntervalPlotRow, intervals};
 pub use share::{BarSegment, share_bar};
 pub use time_series::{TimeSeries, time_series};

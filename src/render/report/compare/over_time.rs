@@ -18,7 +18,7 @@ enum TimeSeriesMetric {
 }
 
 impl TimeSeriesMetric {
-    const fn words(self) -> &'static str {
+    const fn label(self) -> &'static str {
         match self {
             TimeSeriesMetric::Redirects => "Redirects per second",
             TimeSeriesMetric::Postponed => "Commands postponed at a time",
@@ -47,12 +47,12 @@ impl TimeSeriesMetric {
 
 /// Renders the section, with one row of charts per measure.
 pub fn panels(scenario: &ScenarioComparison) -> Markup {
-    let courses: Vec<(&str, &BinnedActivity)> = scenario
+    let activities: Vec<(&str, &BinnedActivity)> = scenario
         .behaviours
         .iter()
         .filter_map(|column| Some((column.behaviour.as_str(), column.course.as_ref()?)))
         .collect();
-    let Some((_, first)) = courses.first() else {
+    let Some((_, first)) = activities.first() else {
         return markup!(
             "<h3>Over time</h3>\n<p class=\"note\">This report has no event times, because an \
              earlier release wrote it. Run the comparison again.</p>\n"
@@ -64,7 +64,7 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
         short_span(first.bin_ns)
     );
     for &measure in TimeSeriesMetric::VARIANTS {
-        html.push(row(scenario, measure, &courses));
+        html.push(row(scenario, measure, &activities));
     }
     html
 }
@@ -72,20 +72,20 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
 fn row(
     scenario: &ScenarioComparison,
     measure: TimeSeriesMetric,
-    courses: &[(&str, &BinnedActivity)],
+    activities: &[(&str, &BinnedActivity)],
 ) -> Markup {
-    let values: Vec<Vec<f64>> = courses
+    let values: Vec<Vec<f64>> = activities
         .iter()
         .map(|(_, course)| measure.values(course))
         .collect();
     let max = values.iter().flatten().fold(0.0, |max: f64, v| max.max(*v));
-    let mut html = markup!("<h4>{}</h4>\n", measure.words());
+    let mut html = markup!("<h4>{}</h4>\n", measure.label());
     if max == 0.0 {
         html.push(markup!("<p>None under any behaviour.</p>\n"));
         return html;
     }
     html.push(markup!("<div class=\"panels\">\n"));
-    for ((name, course), values) in courses.iter().zip(&values) {
+    for ((name, course), values) in activities.iter().zip(&values) {
         let chart = time_series(&TimeSeries {
             values,
             step_ns: course.bin_ns.max(1),
@@ -96,7 +96,7 @@ fn row(
         let peak_label = label(AxisUnit::Count, rounded(peak));
         let alt_text = format!(
             "{} under {name}: at most {peak_label} at {}",
-            measure.words(),
+            measure.label(),
             short_span(course.bin_ns.saturating_mul(index as u64))
         );
         html.push(markup!(
@@ -107,11 +107,11 @@ fn row(
             chart.render(&alt_text, &markup!(" class=\"chart\""))
         ));
     }
-    let table = table(scenario, measure, courses, &values);
+    let table = table(scenario, measure, activities, &values);
     markup!(
         "{}</div>\n<details><summary>{} as a table</summary>\n{}</details>\n",
         html,
-        measure.words(),
+        measure.label(),
         table.render()
     )
 }
@@ -119,14 +119,14 @@ fn row(
 fn table(
     scenario: &ScenarioComparison,
     measure: TimeSeriesMetric,
-    courses: &[(&str, &BinnedActivity)],
+    activities: &[(&str, &BinnedActivity)],
     values: &[Vec<f64>],
 ) -> Table {
-    let title = format!("{}: {}", scenario.scenario, measure.words().to_lowercase());
-    let names = courses.iter().map(|(name, _)| name);
+    let title = format!("{}: {}", scenario.scenario, measure.label().to_lowercase());
+    let names = activities.iter().map(|(name, _)| name);
     let mut table = Table::new(&title).number("From").numbers(names);
     let bins = values.iter().map(Vec::len).max().unwrap_or(0);
-    let bin_ns = courses.first().map_or(0, |(_, course)| course.bin_ns);
+    let bin_ns = activities.first().map_or(0, |(_, course)| course.bin_ns);
     for index in 0..bins {
         let from = bin_ns.saturating_mul(index as u64);
         let mut row = vec![Cell::number(&short_span(from), from as f64)];

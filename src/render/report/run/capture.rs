@@ -58,7 +58,7 @@ pub struct StoryDiagram {
 /// # Errors
 /// Fails if the model panics.
 pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failure> {
-    let mut sink = PageSink {
+    let mut sink = RunPageSink {
         names: case.names(),
         builder: TimelineBuilder::new(&case.plan, case.behaviour, window),
         affected: AffectedClientTracker::default(),
@@ -148,7 +148,7 @@ pub fn story(
 const STORY_ROWS: usize = 60;
 
 /// A sink that feeds the timeline, the choice of client, the server logs and the chart of commands.
-struct PageSink<'a> {
+struct RunPageSink<'a> {
     names: DisplayNames<'a>,
     builder: TimelineBuilder,
     affected: AffectedClientTracker,
@@ -156,7 +156,7 @@ struct PageSink<'a> {
     activity: RunActivitySink,
 }
 
-impl Sink for PageSink<'_> {
+impl Sink for RunPageSink<'_> {
     fn wants(&self) -> TraceLevel {
         self.builder.wants()
     }

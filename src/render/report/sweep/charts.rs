@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::summary::replay_line;
 use crate::render::html::chart::{
-    AxisUnit, BarSegment, Bin, BinSeries, ChartFigure, HeatMapData, HistogramAxes, figure,
+    AxisUnit, BarSegment, BinSeries, ChartFigure, HeatMapData, HistogramAxes, HistogramBin, figure,
     heat_map, histogram, range, share_bar,
 };
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
@@ -87,7 +87,7 @@ fn histogram_figure(
     name: &str,
     caption: &str,
     axes: HistogramAxes<'_>,
-    kinds: &[(&str, &str, Vec<Bin>)],
+    kinds: &[(&str, &str, Vec<HistogramBin>)],
 ) -> Markup {
     let head = match axes.unit {
         AxisUnit::Nanos => "Outage",
@@ -97,7 +97,7 @@ fn histogram_figure(
     let mut table = Table::new(name).text(head).numbers(heads);
     let bins = kinds.iter().flat_map(|(_, _, bins)| bins);
     for (from, to) in bins.map(|bin| (bin.from, bin.to)).sorted().dedup() {
-        let column = Bin { from, to, count: 0 };
+        let column = HistogramBin { from, to, count: 0 };
         let mut row = vec![Cell::text(&range(axes.unit, &column))];
         for (_, _, columns) in kinds {
             let found = columns.iter().find(|column| column.from == from);
@@ -138,8 +138,8 @@ fn histogram_figure(
     })
 }
 
-fn columns(buckets: &[HistogramBucket]) -> Vec<Bin> {
-    let column = |bucket: &HistogramBucket| Bin {
+fn columns(buckets: &[HistogramBucket]) -> Vec<HistogramBin> {
+    let column = |bucket: &HistogramBucket| HistogramBin {
         from: bucket.from,
         to: bucket.to.max(bucket.from.saturating_add(1)),
         count: bucket.count,
@@ -147,14 +147,14 @@ fn columns(buckets: &[HistogramBucket]) -> Vec<Bin> {
     buckets.iter().map(column).collect()
 }
 
-fn from_histogram(report: &SweepReport) -> Vec<Bin> {
+fn from_histogram(report: &SweepReport) -> Vec<HistogramBin> {
     let last = report.hops.histogram.len().saturating_sub(1);
     let counts = report.hops.histogram.iter().enumerate();
     let column = |(place, count): (usize, &u64)| {
         let from = place as u64;
         let open = place == last && place > 0;
         let to = if open { report.hops.max_chain } else { from };
-        Bin {
+        HistogramBin {
             from,
             to: to.max(from).saturating_add(1),
             count: *count,

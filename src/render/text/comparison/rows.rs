@@ -36,7 +36,7 @@ impl ComparisonRow {
 
 /// The statistics shown for a metric.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Statistics {
+enum ShownStatistics {
     /// The share of the runs.
     Share,
     /// Mean, median, 99th percentile and maximum.
@@ -46,13 +46,13 @@ enum Statistics {
     Sum,
 }
 
-fn statistics_of(metric: Metric) -> Statistics {
+fn statistics_of(metric: Metric) -> ShownStatistics {
     match metric {
         Metric::Flagged
         | Metric::LostWriteRuns
         | Metric::TwoPrimariesRuns
-        | Metric::StaleReadRuns => Statistics::Share,
-        Metric::Hops | Metric::Bounces => Statistics::Spread,
+        | Metric::StaleReadRuns => ShownStatistics::Share,
+        Metric::Hops | Metric::Bounces => ShownStatistics::Spread,
         Metric::FlaggedClients
         | Metric::LongestChain
         | Metric::Failed
@@ -63,14 +63,14 @@ fn statistics_of(metric: Metric) -> Statistics {
         | Metric::WriteOutage
         | Metric::Connections
         | Metric::BusiestNode
-        | Metric::Rush => Statistics::MeanAndMax,
+        | Metric::Rush => ShownStatistics::MeanAndMax,
         Metric::Unfinished
         | Metric::DuplicateWrites
         | Metric::FullResyncs
         | Metric::PartialResyncs
         | Metric::LostWrites
         | Metric::TwoPrimaries
-        | Metric::StaleReads => Statistics::Sum,
+        | Metric::StaleReads => ShownStatistics::Sum,
     }
 }
 
@@ -96,21 +96,21 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         let whole = |n: u64| (n as f64, value(unit, n));
         let average = |n: f64| (n, mean(unit, n));
         match statistics_of(metric) {
-            Statistics::Share => row("", &|column| {
+            ShownStatistics::Share => row("", &|column| {
                 let (part, runs) = (sum(column, metric), column.verdicts.total());
                 (part as f64, share(part, runs))
             }),
-            Statistics::Spread => {
+            ShownStatistics::Spread => {
                 row(", mean", &|column| average(spread(column).mean));
                 row(", p50", &|column| whole(spread(column).p50));
                 row(", p99", &|column| whole(spread(column).p99));
                 row(", max", &|column| whole(spread(column).max));
             }
-            Statistics::MeanAndMax => {
+            ShownStatistics::MeanAndMax => {
                 row(", mean", &|column| average(spread(column).mean));
                 row(", max", &|column| whole(spread(column).max));
             }
-            Statistics::Sum => row(", all runs", &|column| whole(sum(column, metric))),
+            ShownStatistics::Sum => row(", all runs", &|column| whole(sum(column, metric))),
         }
         if metric == Metric::WriteOutage {
             rows.extend(client_outages(columns));
@@ -149,16 +149,16 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
 /// Returns each client group's latencies over all runs and, if there are several groups, its
 /// longest outage.
 fn service(columns: &[BehaviourColumn]) -> Vec<ComparisonRow> {
-    type Pick = fn(&LatencyOutageReport) -> u64;
-    let latencies: [(&str, Pick); 4] = [
+    type LatencyGetter = fn(&LatencyOutageReport) -> u64;
+    let latencies: [(&str, LatencyGetter); 4] = [
         ("latency, p50", |service| service.latency.p50_ns),
         ("latency, p99", |service| service.latency.p99_ns),
         ("latency, p99.9", |service| service.latency.p999_ns),
         ("latency, max", |service| service.latency.max_ns),
     ];
-    let outage: (&str, Pick) = ("outage, max", |service| service.longest_outage_ns);
-    type Kind = fn(&ClientGroupReport) -> &LatencyOutageReport;
-    let kinds: [(&str, Kind); 2] = [
+    let outage: (&str, LatencyGetter) = ("outage, max", |service| service.longest_outage_ns);
+    type ReadOrWriteGetter = fn(&ClientGroupReport) -> &LatencyOutageReport;
+    let kinds: [(&str, ReadOrWriteGetter); 2] = [
         ("read", |group| &group.reads),
         ("write", |group| &group.writes),
     ];

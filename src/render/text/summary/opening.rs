@@ -37,7 +37,7 @@ impl SummaryOpening {
             );
         }
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
-        let totals = ImpactTotals {
+        let totals = ApplicationImpact {
             figures: SummaryFigures::of_run(report),
             groups: &report.groups,
             findings: &report.findings_total,
@@ -71,7 +71,7 @@ impl SummaryOpening {
         let steps = (report.steps.iter()).filter(|it| it.failed > 0 || it.applied == 0);
         let steps = steps.sorted_by_key(|step| std::cmp::Reverse(step.failed));
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
-        let totals = ImpactTotals {
+        let totals = ApplicationImpact {
             figures: SummaryFigures::of_sweep(report),
             groups: &report.groups,
             findings: &report.findings,
@@ -186,7 +186,7 @@ pub fn step_count(step: &StepSummary) -> String {
 }
 
 /// The results of a run or a sweep from which its impact is described.
-struct ImpactTotals<'a> {
+struct ApplicationImpact<'a> {
     figures: SummaryFigures<'a>,
     groups: &'a [ClientGroupReport],
     findings: &'a BTreeMap<String, u64>,
@@ -197,7 +197,7 @@ struct ImpactTotals<'a> {
     is_complete: bool,
 }
 
-impl ImpactTotals<'_> {
+impl ApplicationImpact<'_> {
     fn impact(&self) -> String {
         let (commands, writes) = (self.figures.commands, self.figures.writes);
         if self.figures.clients.total == 0 {

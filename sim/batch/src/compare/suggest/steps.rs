@@ -34,16 +34,16 @@ const HAND_OVER_COST: &str = "Writes pause until the replica has caught up.";
 struct PrecedingAction {
     action: Value,
     /// The time until the next action.
-    takes: Duration,
-    /// A node that must become a replica first. Where steps run in sequence, this replaces `takes`.
+    duration: Duration,
+    /// A node that must become a replica first. Where steps run in sequence, this replaces `duration`.
     demotes: Option<String>,
 }
 
 impl PrecedingAction {
-    fn new(action: Value, takes: Duration) -> PrecedingAction {
+    fn new(action: Value, duration: Duration) -> PrecedingAction {
         PrecedingAction {
             action,
-            takes,
+            duration,
             demotes: None,
         }
     }
@@ -94,12 +94,12 @@ fn is_classic_failover(step: &Value) -> bool {
 }
 
 /// A scenario's timeline, as its file writes it.
-struct WrittenTimeline<'a> {
+struct TimelineJson<'a> {
     plan: &'a Plan,
     steps: &'a [Value],
 }
 
-impl WrittenTimeline<'_> {
+impl TimelineJson<'_> {
     /// Returns the node that a step terminates or sends commands to.
     fn node_of(&self, step: &Value) -> Option<NodeId> {
         let action = &step["do"];
@@ -162,13 +162,16 @@ impl WrittenTimeline<'_> {
         let original = &self.steps[index];
         let mut steps = Vec::new();
         if let Some(at) = fixed_time(original) {
-            let lead: u64 = actions.iter().map(|it| it.takes.as_nanos()).sum();
+            let lead: u64 = actions.iter().map(|it| it.duration.as_nanos()).sum();
             // An early step leaves less room, and its clients need time to connect.
             let room = lead.min(at.as_nanos() / 2);
             let mut time = at.as_nanos() - room;
-            for PrecedingAction { action, takes, .. } in actions {
+            for PrecedingAction {
+                action, duration, ..
+            } in actions
+            {
                 steps.push(json!({"at": Duration(time).to_string(), "do": action}));
-                time += takes.as_nanos().min((at.as_nanos() - time) / 2);
+                time += duration.as_nanos().min((at.as_nanos() - time) / 2);
             }
             steps.push(original.clone());
             return StepReplacement { index, steps };
@@ -182,7 +185,7 @@ impl WrittenTimeline<'_> {
                 Some(node) => {
                     steps.push(json!({"then": true, "wait_for": {"node": node, "is": "replica"}}));
                 }
-                None => next["after"] = preceding.takes.to_string().into(),
+                None => next["after"] = preceding.duration.to_string().into(),
             }
         }
         next["do"] = original["do"].clone();
@@ -351,7 +354,8 @@ impl WrittenTimeline<'_> {
     fn hand_over_by_sentinel(&self, coordinates: bool) -> Vec<CandidateChange> {
         let service = self.plan.written["sentinel"]["service"].as_str();
         let classic = format!("SENTINEL FAILOVER {}", service.unwrap_or(MONITORED));
-        let failover = |text: &str, takes| PrecedingAction::new(command("sentinel/0", text), takes);
+        let failover =
+            |text: &str, duration| PrecedingAction::new(command("sentinel/0", text), duration);
         let coordinated = self.before_stops(
             (
                 "coordinated failover first",
@@ -388,7 +392,7 @@ impl WrittenTimeline<'_> {
 pub(super) fn candidates(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
     let plan = &*baseline.plan;
     let steps = plan.written["timeline"].as_array();
-    let timeline = WrittenTimeline {
+    let timeline = TimelineJson {
         plan,
         steps: steps.map_or(&[], Vec::as_slice),
     };

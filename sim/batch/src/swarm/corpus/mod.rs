@@ -16,7 +16,7 @@ use rebound_generate::swarm::{
     FaultInjection, FaultInjector, InjectionTargetNode, StableRoleInterval, SwarmFaultKind,
 };
 
-use super::coverage::{AbstractServerStates, SceneSequence};
+use super::coverage::{AbstractServerStates, AbstractStateSequence};
 use super::trial::FaultSearchTrial;
 
 /// The maximum number of entries, which bounds the memory of a search.
@@ -55,7 +55,12 @@ impl Corpus {
     }
 
     /// Adds the states of a run. `is_new` says whether the run found something new.
-    pub(super) fn add(&mut self, trial: &FaultSearchTrial, route: &SceneSequence, is_new: bool) {
+    pub(super) fn add(
+        &mut self,
+        trial: &FaultSearchTrial,
+        route: &AbstractStateSequence,
+        is_new: bool,
+    ) {
         if let Some(entry) = trial.entry {
             self.entries[entry].gains += u64::from(is_new);
         }

@@ -77,7 +77,11 @@ fn trials_favour_entries_that_found_something_new() {
         let trial = corpus.follow(&swarm, &mut Draw::of(seed, "test"));
         let trial = trial.expect("a trial");
         there += u32::from(trial.entry == fruitful);
-        corpus.add(&trial, &SceneSequence::new(), trial.entry == fruitful);
+        corpus.add(
+            &trial,
+            &AbstractStateSequence::new(),
+            trial.entry == fruitful,
+        );
     }
     assert!(there > 100, "{there}");
 }

@@ -61,7 +61,7 @@ impl AbstractServerStates {
 }
 
 /// The scenes of a run, in order.
-pub(crate) type SceneSequence = Vec<(AbstractServerStates, StableRoleInterval)>;
+pub(crate) type AbstractStateSequence = Vec<(AbstractServerStates, StableRoleInterval)>;
 
 /// A run with more scenes than this is repeating itself.
 const MAX_SCENES: usize = 100;
@@ -80,7 +80,7 @@ pub(super) struct AbstractStateTracker<'p> {
     fired: Vec<(Trigger, Time)>,
     pub(super) phase: CoveragePhase,
     pub(super) in_flight: InFlightMessageKind,
-    pub(super) route: SceneSequence,
+    pub(super) route: AbstractStateSequence,
 }
 
 impl<'p> AbstractStateTracker<'p> {

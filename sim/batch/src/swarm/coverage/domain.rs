@@ -12,7 +12,7 @@ use super::point::{
 };
 
 /// The properties of a scenario that rule out coverage points.
-pub(crate) struct CoverageDomain {
+pub(crate) struct ReachableCoverage {
     /// The run's behaviour and those of individual nodes.
     behaviours: Vec<&'static Behaviour>,
     primaries: usize,
@@ -24,10 +24,10 @@ pub(crate) struct CoverageDomain {
     passwords: bool,
 }
 
-impl CoverageDomain {
-    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> CoverageDomain {
+impl ReachableCoverage {
+    pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> ReachableCoverage {
         let own = plan.nodes.iter().filter_map(|node| node.behaviour);
-        CoverageDomain {
+        ReachableCoverage {
             behaviours: own.chain([behaviour]).collect(),
             primaries: (plan.nodes.iter())
                 .filter(|node| node.replica_of.is_none())

@@ -9,8 +9,8 @@ mod sink;
 
 pub use report::{CoverageReport, UncoveredEvents};
 
-pub(crate) use abstract_state::{AbstractServerStates, SceneSequence};
-pub(crate) use domain::CoverageDomain;
+pub(crate) use abstract_state::{AbstractServerStates, AbstractStateSequence};
+pub(crate) use domain::ReachableCoverage;
 pub(crate) use sink::CoverageSink;
 
 use point::{CoveragePoint, POINTS};
@@ -18,7 +18,7 @@ use point::{CoveragePoint, POINTS};
 /// The coverage points and abstract states of one run.
 pub(crate) struct RunCoverage {
     pub points: Coverage,
-    pub route: SceneSequence,
+    pub route: AbstractStateSequence,
 }
 
 /// A bit set of coverage points.

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::point::{CoverageEvent, CoverageMessage, CoveragePhase, GateAction, ReceiverRole};
-use super::{Coverage, CoverageDomain};
+use super::{Coverage, ReachableCoverage};
 
 /// The coverage of a fault search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -39,7 +39,11 @@ pub struct UncoveredEvents {
 
 impl Coverage {
     /// Returns the report for a scenario with this domain.
-    pub(crate) fn report(&self, domain: &CoverageDomain, seeds_without_new: u64) -> CoverageReport {
+    pub(crate) fn report(
+        &self,
+        domain: &ReachableCoverage,
+        seeds_without_new: u64,
+    ) -> CoverageReport {
         let in_flight: Vec<_> = domain.in_flight().collect();
         // For each event's description, and each phase in which it is possible: did it occur?
         let mut rows: BTreeMap<String, BTreeMap<CoveragePhase, bool>> = BTreeMap::new();

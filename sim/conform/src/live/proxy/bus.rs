@@ -26,7 +26,7 @@ pub(crate) async fn serve(context: Rc<LiveRunState>, node: NodeId, listener: Pro
         Some(ProxyRoute {
             number: links,
             ends: (context.plan.bus_host(from), context.plan.bus_host(node)),
-            who: Some(bus_proxy_name(node)),
+            recorded_as: Some(bus_proxy_name(node)),
             port: ports.own,
         })
     };

@@ -65,13 +65,13 @@ fn recorded_prefix(bytes: &[u8]) -> String {
 /// Accepts connections from other servers and Sentinels until the run ends.
 pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: ProxyListener) {
     let mut links = 0;
-    let who = format!("P{}", node_letter(node));
+    let proxy_name = format!("P{}", node_letter(node));
     let context = timeline.context.clone();
     loop {
         let open = !context.paths.refuses(context.host(node));
         match listener.set(open) {
-            Ok(true) if open => context.record_line(&who, RecordedEvent::PxListen),
-            Ok(true) => context.record_line(&who, RecordedEvent::PxRefuse),
+            Ok(true) if open => context.record_line(&proxy_name, RecordedEvent::PxListen),
+            Ok(true) => context.record_line(&proxy_name, RecordedEvent::PxRefuse),
             Ok(false) => {}
             Err(error) => {
                 context.fail(format!(
@@ -162,11 +162,11 @@ async fn forward_connection(
     near: TcpStream,
 ) {
     let context = &timeline.context;
-    let who = format!("P{}", node_letter(link.to));
+    let proxy_name = format!("P{}", node_letter(link.to));
     let route = ProxyRoute {
         number: link.number,
         ends: (context.host(link.from), context.host(link.to)),
-        who: Some(who.clone()),
+        recorded_as: Some(proxy_name.clone()),
         port: context.node(link.to).ports.own,
     };
     let held = context.paths.open(route.ends.0, route.ends.1);
@@ -178,7 +178,7 @@ async fn forward_connection(
         }
     };
     tcp::relay_connection(context, &route, near, reset, async |lane, from, to| {
-        forward_lane(&timeline, &link, &who, lane, from, to).await;
+        forward_lane(&timeline, &link, &proxy_name, lane, from, to).await;
     })
     .await;
 }
@@ -186,7 +186,7 @@ async fn forward_connection(
 async fn forward_lane(
     timeline: &LiveTimeline,
     link: &ReplicationConnection,
-    who: &str,
+    proxy_name: &str,
     lane: EmulatedPathDirection<'_>,
     from: (Vec<u8>, &TcpStream),
     to: &TcpStream,
@@ -204,7 +204,7 @@ async fn forward_lane(
             n: bytes.len() as u64,
             data: recorded_prefix(bytes),
         };
-        context.record_line(who, event);
+        context.record_line(proxy_name, event);
         let items = match lane.way {
             Direction::Forward => parse_requests(link, bytes),
             Direction::Backward => parse_replies(link, bytes),
@@ -232,7 +232,7 @@ async fn forward_lane(
                 n: chunk.bytes.len() as u64,
                 data: recorded_prefix(&chunk.bytes),
             };
-            context.record_line(who, event);
+            context.record_line(proxy_name, event);
         }
         // A dead process's socket still accepts data for a moment.
         if context.is_running(target) {

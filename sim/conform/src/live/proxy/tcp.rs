@@ -23,7 +23,7 @@ pub(crate) struct ProxyRoute {
     /// The connecting host and the accepting host.
     pub ends: (HostId, HostId),
     /// The proxy's name in the recording, or `None` if it is not recorded.
-    pub who: Option<String>,
+    pub recorded_as: Option<String>,
     /// The port of the process behind the proxy.
     pub port: u16,
 }
@@ -34,7 +34,7 @@ impl ProxyRoute {
         ProxyRoute {
             number: 0,
             ends,
-            who: None,
+            recorded_as: None,
             port,
         }
     }
@@ -89,8 +89,8 @@ pub(super) async fn relay_connection(
 ) {
     let route = context.route(link.ends);
     let record = |event| {
-        if let Some(who) = &link.who {
-            context.record_line(who, event);
+        if let Some(name) = &link.recorded_as {
+            context.record_line(name, event);
         }
     };
     let number = link.number;

@@ -40,13 +40,13 @@ pub(super) enum ClientCounter {
 pub(super) const TO_THE_END: u64 = u64::MAX;
 
 /// The values of a run, in nanoseconds or as counts. An absent value is zero.
-pub(super) type Values = BTreeMap<RunMetric, u64>;
+pub(super) type MetricValues = BTreeMap<RunMetric, u64>;
 
 /// The phase durations and event counts of one run.
 #[derive(Clone, Debug)]
 pub struct RunMeasurements {
     /// One set for each threshold in [`BRIEF`].
-    pub(super) values: [Values; BRIEF.len()],
+    pub(super) values: [MetricValues; BRIEF.len()],
     /// The error of the durations.
     pub(super) late: Duration,
 }
@@ -54,7 +54,7 @@ pub struct RunMeasurements {
 impl RunMeasurements {
     /// Measures a finished run on a machine whose largest lag was `late`.
     pub(crate) fn of(plan: &Plan, observed: &ObservedRun, late: Duration) -> RunMeasurements {
-        let mut counts = Values::new();
+        let mut counts = MetricValues::new();
         for (from, to, _) in observed.exchanges.keys() {
             *counts.entry(RunMetric::Tries(*from, *to)).or_default() += 1;
         }

@@ -9,7 +9,7 @@ use super::kuiper::MeasurementWithBounds;
 
 /// The result of the test.
 #[derive(Copy, Clone, Debug, PartialEq)]
-pub(crate) struct ExceedanceResult {
+pub(crate) struct ExceedanceTestResult {
     /// The p-value, corrected for the thresholds and directions.
     pub p_value: f64,
     /// The smallest p-value of one threshold and direction.
@@ -22,7 +22,7 @@ pub(crate) struct ExceedanceResult {
 /// bounds, to be as close to `model` as possible, which can only raise the p-value.
 ///
 /// Returns `None` if all values are equal, because such samples cannot differ.
-pub(crate) fn test(real: &[MeasurementWithBounds], model: &[u64]) -> Option<ExceedanceResult> {
+pub(crate) fn test(real: &[MeasurementWithBounds], model: &[u64]) -> Option<ExceedanceTestResult> {
     let sorted = |values: &mut dyn Iterator<Item = u64>| {
         let mut values: Vec<u64> = values.collect();
         values.sort_unstable();
@@ -47,7 +47,7 @@ pub(crate) fn test(real: &[MeasurementWithBounds], model: &[u64]) -> Option<Exce
         has_outlier |= extreme == 0 && !model.is_empty();
     }
     let thresholds = real.len().clamp(1, pooled.len() - 1);
-    Some(ExceedanceResult {
+    Some(ExceedanceTestResult {
         p_value: (2.0 * thresholds as f64 * uncorrected).min(1.0),
         uncorrected,
         has_outlier,

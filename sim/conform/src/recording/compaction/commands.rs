@@ -20,7 +20,7 @@ const AFTER_MS: f64 = 70.0;
 
 /// The key under which commands count as repetitions: client group, command name with first node,
 /// redirecting nodes with errors, and final reply.
-type RepetitionKey = (String, String, Vec<String>, String);
+type RepeatedCommandKey = (String, String, Vec<String>, String);
 
 /// Returns the line indices of the commands to keep.
 pub fn select(recording: &[RecordingFileLine]) -> BTreeSet<usize> {
@@ -72,7 +72,7 @@ fn is_slow(event: &RecordedEvent) -> bool {
     matches!(event, RecordedEvent::Op { lat, red, .. } if *lat > LONG_MS || *red >= 2)
 }
 
-fn kind(line: &RecordingFileLine) -> RepetitionKey {
+fn kind(line: &RecordingFileLine) -> RepeatedCommandKey {
     let RecordedEvent::Op {
         cmd,
         start,
@@ -82,7 +82,7 @@ fn kind(line: &RecordingFileLine) -> RepetitionKey {
         ..
     } = &line.event
     else {
-        return RepetitionKey::default();
+        return RepeatedCommandKey::default();
     };
     let asked = hops.iter().map(|hop| hop.0.clone());
     let failed = errs.iter().map(|failure| failure.2.clone());

@@ -23,13 +23,13 @@ pub(super) struct ScriptDriver<'a> {
     /// The end of the last wait, in the recording and in the model.
     since: (Time, Time),
     /// The time at which the script continues, once the awaited condition holds.
-    met: Option<Time>,
+    resumes_at: Option<Time>,
     /// The operator's connection.
     operator: Option<ClientHandle>,
     /// The operator's unanswered commands, as (connection, step).
     awaited: Vec<(ClientHandle, usize)>,
     handshakes: HandshakeProgress,
-    over: bool,
+    is_finished: bool,
     pub(super) taken: Vec<Time>,
     pub(super) timed_out: Vec<usize>,
     pub(super) answers: Vec<Option<(Time, String)>>,
@@ -43,11 +43,11 @@ impl<'a> ScriptDriver<'a> {
             plan,
             next: 0,
             since: (Time::ZERO, Time::ZERO),
-            met: None,
+            resumes_at: None,
             operator: None,
             awaited: Vec::new(),
             handshakes: HandshakeProgress::default(),
-            over: false,
+            is_finished: false,
             taken: Vec::new(),
             timed_out: Vec::new(),
             answers: vec![None; plan.script.steps.len()],
@@ -57,7 +57,7 @@ impl<'a> ScriptDriver<'a> {
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.over
+        self.is_finished
     }
 
     fn step(&self) -> &'a ScriptStep {
@@ -73,19 +73,19 @@ impl<'a> ScriptDriver<'a> {
 
     /// Returns the time at which the script next acts without any input.
     pub(super) fn next_due(&self) -> Time {
-        if self.over {
+        if self.is_finished {
             return Time::NEVER;
         }
-        match (&self.step().what, self.met) {
+        match (&self.step().what, self.resumes_at) {
             (ScriptStepKind::Do(_), _) => self.expected(),
-            (ScriptStepKind::Wait(_), Some(met)) => met,
+            (ScriptStepKind::Wait(_), Some(resumes_at)) => resumes_at,
             (ScriptStepKind::Wait(_), None) => self.expected() + WAIT_TIMEOUT,
         }
     }
 
     /// Takes the next step if it is due, and returns whether it did.
     pub(super) fn proceed(&mut self, harness: &mut Harness) -> bool {
-        if self.over {
+        if self.is_finished {
             return false;
         }
         self.handshakes.receive(&harness.wire);
@@ -105,12 +105,12 @@ impl<'a> ScriptDriver<'a> {
     fn advance(&mut self, now: Time) {
         self.taken.push(now);
         self.next += 1;
-        self.met = None;
+        self.resumes_at = None;
     }
 
     fn wait(&mut self, wait: ScriptCondition, harness: &Harness) -> bool {
         let expected = self.expected();
-        if self.met.is_none() && is_met(wait, harness, &self.handshakes) {
+        if self.resumes_at.is_none() && is_met(wait, harness, &self.handshakes) {
             let late = expected.since(harness.now);
             let at_once = match wait {
                 // The setup before the script takes its recorded time.
@@ -123,16 +123,19 @@ impl<'a> ScriptDriver<'a> {
                 | ScriptCondition::Linked(_)
                 | ScriptCondition::Online(_) => late > POLL_DELAY,
             };
-            self.met = Some(if at_once {
+            self.resumes_at = Some(if at_once {
                 harness.now
             } else {
                 expected.max(harness.now)
             });
         }
-        let give_up = self.met.is_none() && harness.now >= expected + WAIT_TIMEOUT;
+        let give_up = self.resumes_at.is_none() && harness.now >= expected + WAIT_TIMEOUT;
         if give_up {
             self.timed_out.push(self.next);
-        } else if self.met.is_none_or(|met| met > harness.now) {
+        } else if self
+            .resumes_at
+            .is_none_or(|resumes_at| resumes_at > harness.now)
+        {
             return false;
         }
         if wait == ScriptCondition::Paired {
@@ -211,7 +214,7 @@ impl<'a> ScriptDriver<'a> {
                     harness.settle();
                 }
             }
-            ScriptAction::End => self.over = true,
+            ScriptAction::End => self.is_finished = true,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::counters::{CounterContradiction, contradiction};
+use super::counters::{CounterViolation, contradiction};
 use super::operation::{ClientOperation, OperationEffect};
 use super::operations::{OperationOrigin, answered_by};
 use rebound_history::single::{self, is_linearizable};
@@ -31,8 +31,8 @@ pub(super) fn describe<'a>(
     let position = indices.iter().position(|index| *index == last);
     let counted = position.and_then(|position| contradiction(&history, position));
     let (few, remark) = match counted {
-        Some(CounterContradiction::Between(one, other)) => (vec![one, other], String::new()),
-        Some(CounterContradiction::TooMany(one, issued)) => {
+        Some(CounterViolation::Between(one, other)) => (vec![one, other], String::new()),
+        Some(CounterViolation::TooMany(one, issued)) => {
             let remark = format!(", though only {issued} increments had been issued by then");
             (vec![one], remark)
         }
@@ -115,8 +115,8 @@ fn minimize(history: &[single::Operation]) -> Vec<usize> {
         let some: Vec<single::Operation> = indices.iter().map(|index| history[*index]).collect();
         is_linearizable(&some) == Ok(false)
     };
-    type Units = fn(&[single::Operation], &[usize]) -> Vec<Vec<usize>>;
-    let groups: [Units; 3] = [values, reads, removals];
+    type OperationGrouping = fn(&[single::Operation], &[usize]) -> Vec<Vec<usize>>;
+    let groups: [OperationGrouping; 3] = [values, reads, removals];
     for group in groups {
         let mut units = group(history, &kept);
         let mut size = units.len();

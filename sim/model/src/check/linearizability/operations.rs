@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::operation::{ClientOperation, OperationEffect};
-use crate::check::history::{CommandRef, CompletedRead, HistoryEvent, HistoryScope};
+use crate::check::history::{CheckedReadersAndKeys, CommandRef, CompletedRead, HistoryEvent};
 use crate::trace::{Event, Record, Sink};
 use rebound_client::{ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -21,7 +21,7 @@ pub(super) struct OperationOrigin {
 
 /// The operations that the check covers. Writes are appended when issued, reads when they return.
 pub(super) struct CheckedOperations {
-    scope: HistoryScope,
+    scope: CheckedReadersAndKeys,
     pub(super) all: Vec<ClientOperation>,
     /// Parallel to `all`.
     pub(super) origin: Vec<OperationOrigin>,
@@ -32,7 +32,7 @@ pub(super) struct CheckedOperations {
 impl CheckedOperations {
     pub(super) fn new(plan: &Plan) -> CheckedOperations {
         CheckedOperations {
-            scope: HistoryScope::new(plan, plan.checks.linearizability.readonly_clients),
+            scope: CheckedReadersAndKeys::new(plan, plan.checks.linearizability.readonly_clients),
             all: Vec::new(),
             origin: Vec::new(),
             writes: Vec::new(),

@@ -56,14 +56,14 @@ struct OperatorRequest {
 /// A failover or slot migration that has been requested and has not completed.
 struct PendingOperation {
     step: usize,
-    kind: OperationKind,
+    kind: PendingOperationKind,
     process: InstanceId,
     /// `true` if a fault or another command may have kept it from completing.
     disturbed: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum OperationKind {
+enum PendingOperationKind {
     Failover,
     ClusterFailover,
     SentinelFailover,
@@ -71,20 +71,20 @@ enum OperationKind {
 }
 
 /// The outcome of a step so far.
-type Status = (StepOutcome, Option<TimelineStepProblem>);
+type TimelineStepStatus = (StepOutcome, Option<TimelineStepProblem>);
 
-const NOT_REACHED: Status = (
+const NOT_REACHED: TimelineStepStatus = (
     StepOutcome::NotReached,
     Some(TimelineStepProblem::NotReached),
 );
-const APPLIED: Status = (StepOutcome::Applied, None);
+const APPLIED: TimelineStepStatus = (StepOutcome::Applied, None);
 
 /// The steps of one run.
 pub(super) struct TimelineStepTracker {
     plan: Arc<Plan>,
     /// By step. Reports share these strings.
     actions: Vec<Arc<str>>,
-    statuses: Vec<Status>,
+    statuses: Vec<TimelineStepStatus>,
     requests: Vec<OperatorRequest>,
     operations: Vec<PendingOperation>,
     /// By node. A dead node has no role.
@@ -178,7 +178,7 @@ impl TimelineStepTracker {
                 .filter(|it| matches!(it, SentinelCommand::Failover(_)));
             let started = |_| {
                 operation(
-                    OperationKind::SentinelFailover,
+                    PendingOperationKind::SentinelFailover,
                     InstanceId::Sentinel(sentinel),
                 )
             };
@@ -261,7 +261,7 @@ impl TimelineStepTracker {
                 if step == MigrationStep::Succeeds {
                     let ends = [process, InstanceId::Node(peer)];
                     self.operations.retain(|it| {
-                        it.kind != OperationKind::Migration || !ends.contains(&it.process)
+                        it.kind != PendingOperationKind::Migration || !ends.contains(&it.process)
                     });
                 } else if let MigrationStep::Fails(why) = step {
                     if why == MigrationFailure::Cancelled {
@@ -398,7 +398,7 @@ impl TimelineStepTracker {
     }
 
     pub(super) fn report(&self) -> Vec<StepReport> {
-        let report = |(index, (outcome, problem)): (usize, &Status)| {
+        let report = |(index, (outcome, problem)): (usize, &TimelineStepStatus)| {
             let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
             report.may_fail = self.plan.timeline[index].may_fail;
             report.reason =
@@ -420,20 +420,21 @@ impl PendingOperation {
 
     fn completes_with_promotion(&self, promoted: NodeId) -> bool {
         match self.kind {
-            OperationKind::Failover => self.process != InstanceId::Node(promoted),
-            OperationKind::ClusterFailover => self.process == InstanceId::Node(promoted),
-            OperationKind::SentinelFailover => true,
-            OperationKind::Migration => false,
+            PendingOperationKind::Failover => self.process != InstanceId::Node(promoted),
+            PendingOperationKind::ClusterFailover => self.process == InstanceId::Node(promoted),
+            PendingOperationKind::SentinelFailover => true,
+            PendingOperationKind::Migration => false,
         }
     }
 }
 
-fn operation_of(command: Command) -> Option<OperationKind> {
+fn operation_of(command: Command) -> Option<PendingOperationKind> {
     if matches!(command, Command::Failover { .. }) {
-        Some(OperationKind::Failover)
+        Some(PendingOperationKind::Failover)
     } else if matches!(command, Command::ClusterFailover(_)) {
-        Some(OperationKind::ClusterFailover)
+        Some(PendingOperationKind::ClusterFailover)
     } else {
-        matches!(command, Command::ClusterMigrateSlots(..)).then_some(OperationKind::Migration)
+        matches!(command, Command::ClusterMigrateSlots(..))
+            .then_some(PendingOperationKind::Migration)
     }
 }

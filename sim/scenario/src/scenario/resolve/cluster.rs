@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 const MAX_PER_TAG: u64 = 1_000_000;
 
 /// First and last slot of a range.
-type Range = (HashSlot, HashSlot);
+type SlotBounds = (HashSlot, HashSlot);
 
 pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<ClusterPlan>> {
     let Some(written) = &scenario.cluster else {
@@ -182,7 +182,7 @@ fn alone(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<bool>> {
 
 /// Divides the slots as `valkey-cli --cluster create` does: as evenly as possible, in the order of
 /// the nodes (8.0.1, valkey-cli.c, `clusterManagerCommandCreate`).
-fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<Range>> {
+fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<SlotBounds>> {
     let has_slots = |(node, alone): &(&NodePlan, &bool)| node.replica_of.is_none() && !**alone;
     let count = nodes.iter().zip(alone).filter(has_slots).count() as u32;
     let mut nth = 0;
@@ -201,7 +201,7 @@ fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<Range>> {
     nodes.iter().zip(alone).map(share).collect()
 }
 
-fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<Range>>> {
+fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<SlotBounds>>> {
     let mut owners: Vec<Option<&str>> = vec![None; usize::from(HASH_SLOTS)];
     let mut all = Vec::with_capacity(nodes.len());
     for (index, node) in scenario.nodes.iter().enumerate() {
@@ -234,7 +234,7 @@ fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<
 }
 
 /// Parses `7000` or `0-5460`.
-fn range(path: &str, text: &str) -> Result<Range> {
+fn range(path: &str, text: &str) -> Result<SlotBounds> {
     let slot = |word: &str| {
         let number = word.parse::<u16>().ok()?;
         (number < HASH_SLOTS && number.to_string() == word).then_some(HashSlot(number))
@@ -254,8 +254,8 @@ fn range(path: &str, text: &str) -> Result<Range> {
 }
 
 /// Returns the first range of unassigned slots.
-fn first_free(slots: &[Vec<Range>]) -> Option<(u16, u16)> {
-    let mut taken: Vec<Range> = slots.iter().flatten().copied().collect();
+fn first_free(slots: &[Vec<SlotBounds>]) -> Option<(u16, u16)> {
+    let mut taken: Vec<SlotBounds> = slots.iter().flatten().copied().collect();
     taken.sort();
     let mut next = 0;
     for (first, last) in taken {

@@ -53,7 +53,12 @@ fn timeline_item(
     let after = item.after.unwrap_or(Duration::ZERO);
     check::not_longer_than_a_run(format!("{path}.after"), after)?;
     let action = match &item.action {
-        Some(written) => action(&format!("{path}.do"), written, DurationSource::Own, context)?,
+        Some(written) => action(
+            &format!("{path}.do"),
+            written,
+            FaultDurationSource::Own,
+            context,
+        )?,
         None if item.then => TimelineAction::Wait,
         None => bail!(path, "missing field \"do\": expected an action"),
     };
@@ -224,9 +229,9 @@ fn fault(path: &str, may: &RandomFaultSpec, context: &mut ActionTargets<'_>) -> 
         Some((low, high)) => {
             check::ordered(&at_lasts, low, high)?;
             check::positive(&at_lasts, low)?;
-            DurationSource::Drawn(high)
+            FaultDurationSource::Drawn(high)
         }
-        None => DurationSource::Missing,
+        None => FaultDurationSource::Missing,
     };
     let action = action(&format!("{path}.do"), &may.action, source, context)?;
     if may.lasts.is_some() && length(&action).is_none() {
@@ -245,7 +250,7 @@ fn fault(path: &str, may: &RandomFaultSpec, context: &mut ActionTargets<'_>) -> 
 
 /// The source of an action's duration.
 #[derive(Copy, Clone)]
-enum DurationSource {
+enum FaultDurationSource {
     /// The action's own field, in a timeline step.
     Own,
     /// The enclosing fault's `lasts`, with this upper bound.
@@ -254,7 +259,7 @@ enum DurationSource {
     Missing,
 }
 
-impl DurationSource {
+impl FaultDurationSource {
     /// Returns the duration of an action that requires one.
     fn of(self, path: &str, own: Option<Duration>) -> Result<Duration> {
         match self.optional(path, "lasts", own)? {
@@ -262,10 +267,10 @@ impl DurationSource {
             None => Err(FieldError::new(
                 path,
                 match self {
-                    DurationSource::Own => {
+                    FaultDurationSource::Own => {
                         "missing field \"lasts\": expected how long, such as \"2s\""
                     }
-                    DurationSource::Drawn(_) | DurationSource::Missing => {
+                    FaultDurationSource::Drawn(_) | FaultDurationSource::Missing => {
                         "missing field \"lasts\" next to \"do\": expected two durations, such as [\"10ms\", \"800ms\"]"
                     }
                 },
@@ -277,16 +282,18 @@ impl DurationSource {
     fn optional(self, path: &str, field: &str, own: Option<Duration>) -> Result<Option<Duration>> {
         let at = format!("{path}.{field}");
         match (self, own) {
-            (DurationSource::Own, Some(lasts)) => {
+            (FaultDurationSource::Own, Some(lasts)) => {
                 check::positive(at, lasts)?;
                 Ok(Some(lasts))
             }
-            (DurationSource::Own | DurationSource::Missing, None) => Ok(None),
-            (DurationSource::Drawn(longest), None) => Ok(Some(longest)),
-            (DurationSource::Drawn(_) | DurationSource::Missing, Some(_)) => Err(FieldError::new(
-                at,
-                "a fault has its own duration: expected \"lasts\" next to \"do\"",
-            )),
+            (FaultDurationSource::Own | FaultDurationSource::Missing, None) => Ok(None),
+            (FaultDurationSource::Drawn(longest), None) => Ok(Some(longest)),
+            (FaultDurationSource::Drawn(_) | FaultDurationSource::Missing, Some(_)) => {
+                Err(FieldError::new(
+                    at,
+                    "a fault has its own duration: expected \"lasts\" next to \"do\"",
+                ))
+            }
         }
     }
 }
@@ -294,7 +301,7 @@ impl DurationSource {
 fn action(
     path: &str,
     act: &ActionSpec,
-    length: DurationSource,
+    length: FaultDurationSource,
     context: &mut ActionTargets<'_>,
 ) -> Result<TimelineAction> {
     zones::action(path, act, context.names, |act| {
@@ -306,7 +313,7 @@ fn action(
 fn single_action(
     path: &str,
     act: &ActionSpec,
-    length: DurationSource,
+    length: FaultDurationSource,
     context: &mut ActionTargets<'_>,
 ) -> Result<TimelineAction> {
     let names = context.names;

@@ -24,14 +24,14 @@ pub(super) struct DatasetLoad {
     since: Time,
     /// The end of the load. While a snapshot is still arriving, this is its `repl-timeout`.
     pub(super) until: Time,
-    source: LoadSource,
+    source: DatasetSource,
     /// The time of the next newline to the primary.
     next_newline: Time,
 }
 
 /// The place from which a server reads its data.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-enum LoadSource {
+enum DatasetSource {
     File(LoadedFrom),
     /// The link to the primary (`repl-diskless-load`).
     Socket {
@@ -48,7 +48,7 @@ impl DatasetLoad {
     /// the commands with `NO_ASYNC_LOADING` (`processCommand`, 8.0.1, server.c).
     pub(super) fn refuses(self, kind: CommandKind, flags: Flags) -> bool {
         if self.source
-            != (LoadSource::Socket {
+            != (DatasetSource::Socket {
                 serves_old_data: true,
             })
         {
@@ -86,7 +86,7 @@ impl Server {
         self.loading = Some(DatasetLoad {
             since: turn.now,
             until,
-            source: LoadSource::File(from),
+            source: DatasetSource::File(from),
             next_newline: match from {
                 LoadedFrom::Disk => Time::NEVER,
                 LoadedFrom::Primary => turn.now + LOADED_BETWEEN_EVENTS,
@@ -106,7 +106,7 @@ impl Server {
         self.loading = Some(DatasetLoad {
             since: turn.now,
             until: turn.now,
-            source: LoadSource::Socket { serves_old_data },
+            source: DatasetSource::Socket { serves_old_data },
             next_newline: turn.now + LOADED_BETWEEN_EVENTS,
         });
         let loads = ProcessEvent::LoadsFromSocket { serves_old_data };
@@ -137,7 +137,7 @@ impl Server {
     }
 
     pub(super) fn loads_from_socket(&self) -> bool {
-        (self.loading).is_some_and(|loading| matches!(loading.source, LoadSource::Socket { .. }))
+        (self.loading).is_some_and(|loading| matches!(loading.source, DatasetSource::Socket { .. }))
     }
 
     /// `replicationSendNewlineToPrimary` (8.0.1, replication.c): a replica that loads a snapshot
@@ -157,7 +157,8 @@ impl Server {
     /// connections (`clusterAcceptHandler`, 8.0.1, cluster_legacy.c:1403). The kernel completes
     /// them, and their data wait.
     pub(super) fn loads_from_disk(&self) -> bool {
-        (self.loading).is_some_and(|loading| loading.source == LoadSource::File(LoadedFrom::Disk))
+        (self.loading)
+            .is_some_and(|loading| loading.source == DatasetSource::File(LoadedFrom::Disk))
     }
 
     /// Ends loading. After a full resync the link is up, and the first ACK starts the stream. If

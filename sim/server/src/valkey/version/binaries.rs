@@ -49,12 +49,12 @@ pub trait Binaries: Any + Debug + Send + Sync {
     fn options(&self) -> String;
 }
 
-type Entry = (&'static Behaviour, &'static dyn Binaries);
+type RegisteredBinaries = (&'static Behaviour, &'static dyn Binaries);
 
 /// The binaries live beside their behaviours, so that `Behaviour` remains plain data.
-static REGISTRY: Mutex<Vec<Entry>> = Mutex::new(Vec::new());
+static REGISTRY: Mutex<Vec<RegisteredBinaries>> = Mutex::new(Vec::new());
 
-fn registry() -> MutexGuard<'static, Vec<Entry>> {
+fn registry() -> MutexGuard<'static, Vec<RegisteredBinaries>> {
     // The list is only pushed to, so a panic cannot have left it inconsistent.
     REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
 }
