@@ -60,13 +60,10 @@ impl TimedInterleaving<'_> {
             let explored = &self.scenario.clients[usize::from(client)];
             let plan = &self.scenario.plan;
             let start = explored.start[usize::from(start)];
-            let mut group = Map::new();
-            group.insert("name".to_owned(), json!(self.names[usize::from(client)]));
-            group.insert("start".to_owned(), json!(plan.names().host_at(start)));
-            group.insert("arrive".to_owned(), json!(at.since(Time::ZERO)));
+            let mut group = json!({"name": self.names[usize::from(client)], "start": plan.names().host_at(start), "arrive": at.since(Time::ZERO)});
             let given = &written["clients"][explored.group];
             if let Some(policy) = given.get("policy") {
-                group.insert("policy".to_owned(), policy.clone());
+                group["policy"] = policy.clone();
             }
             let mut workload = given.get("workload").cloned().unwrap_or_else(|| json!({}));
             workload["commands"] = json!(self.scenario.bounds.commands);
@@ -81,8 +78,8 @@ impl TimedInterleaving<'_> {
             let each = each.filter(|(_, share)| **share != json!(0));
             let each: Map<String, Value> = each.map(|(name, _)| (name.clone(), json!(1))).collect();
             workload["mix"] = Value::Object(each);
-            group.insert("workload".to_owned(), workload);
-            groups.push(Value::Object(group));
+            group["workload"] = workload;
+            groups.push(group);
         }
         Value::Array(groups)
     }

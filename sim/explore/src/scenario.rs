@@ -71,20 +71,28 @@ impl UntimedScenario {
         behaviour: &'static Behaviour,
         bounds: ExplorationBounds,
     ) -> Result<UntimedScenario, String> {
-        let whole = |what: &str| {
+        let plain = "plain standalone servers";
+        let is_sequenced = |item: &TimelineItem| matches!(item.occasion, StepTiming::Then(_));
+        let is_orchestrated = |it: &TimelineAction| {
+            matches!(
+                it,
+                TimelineAction::Terminate(..) | TimelineAction::RestartWith(..)
+            )
+        };
+        let refuse = |what: &str, supported: &str| {
+            let name = &plan.name;
             Err(format!(
-                "{} has {what}: explore supports only plain standalone servers",
-                plan.name
+                "{name} has {what}: explore supports only {supported}"
             ))
         };
         if plan.cluster.is_some() {
-            return whole("a cluster");
+            return refuse("a cluster", plain);
         }
         if plan.sentinel.is_some() {
-            return whole("Sentinels");
+            return refuse("Sentinels", plain);
         }
         if (plan.timeline.iter()).any(|item| matches!(item.action, TimelineAction::Zone(..))) {
-            return whole("a step on a zone");
+            return refuse("a step on a zone", plain);
         }
         if plan.nodes.len() > MAX_NODES {
             return Err(format!(
@@ -94,26 +102,14 @@ impl UntimedScenario {
             ));
         }
         if !plan.names.is_empty() {
-            return whole("entries in \"names\"");
+            return refuse("entries in \"names\"", plain);
         }
-        if (plan.timeline.iter()).any(|item| matches!(item.occasion, StepTiming::Then(_))) {
-            return Err(format!(
-                "{} has steps with \"then\": explore supports only \"at\" and \"when\"",
-                plan.name
-            ));
+        if plan.timeline.iter().any(is_sequenced) {
+            return refuse("steps with \"then\"", "\"at\" and \"when\"");
         }
-        let is_orchestrated = |it: &TimelineAction| {
-            matches!(
-                it,
-                TimelineAction::Terminate(..) | TimelineAction::RestartWith(..)
-            )
-        };
         if plan.actions().any(is_orchestrated) {
-            return Err(format!(
-                "{} has \"terminate\", or a restart with a version or an address: explore supports \
-                 only SHUTDOWN, crashes and plain restarts",
-                plan.name
-            ));
+            let what = "\"terminate\", or a restart with a version or an address";
+            return refuse(what, "SHUTDOWN, crashes and plain restarts");
         }
         let clients = clients(plan, behaviour, bounds);
         if let Some(why) = check_size(plan, &clients, bounds) {
@@ -225,12 +221,8 @@ fn clients(
     bounds: ExplorationBounds,
 ) -> Vec<ExploredClient> {
     let groups = plan.groups.len();
-    let mut places: Vec<usize> = match groups {
-        0 => Vec::new(),
-        _ => (0..usize::from(bounds.clients))
-            .map(|n| n % groups)
-            .collect(),
-    };
+    let dealt = (0..groups).cycle().take(bounds.clients.into());
+    let mut places: Vec<usize> = dealt.collect();
     places.sort_unstable();
     let specs = specs(plan, behaviour, bounds);
     let explored = |group: usize| ExploredClient {

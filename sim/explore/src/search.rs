@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, TcpListener};
-use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -43,6 +42,12 @@ pub struct ExploreOptions {
     pub threads: usize,
 }
 
+impl ExploreOptions {
+    fn scenario(&self, bounds: ExplorationBounds) -> Result<UntimedScenario, Error> {
+        UntimedScenario::new(&self.plan, self.behaviour, bounds).map_err(Error::Input)
+    }
+}
+
 /// The progress of [`explore`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ExploreProgress {
@@ -75,12 +80,7 @@ pub fn explore(
     options: &ExploreOptions,
     observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<ExploreReport, Error> {
-    let first = UntimedScenario::new(
-        &options.plan,
-        options.behaviour,
-        ExplorationBounds::default(),
-    );
-    let first = first.map_err(Error::Input)?;
+    let first = options.scenario(ExplorationBounds::default())?;
     let mut wanted: Vec<CheckId> = first.checks().collect();
     if let Some(check) = options.check {
         if !wanted.contains(&check) {
@@ -91,10 +91,10 @@ pub fn explore(
     let mut found = BTreeMap::new();
     let mut last = None;
     for bounds in options.asked.sequence() {
-        let scenario = match UntimedScenario::new(&options.plan, options.behaviour, bounds) {
+        let scenario = match options.scenario(bounds) {
             // These bounds are too large, so the previous result stands.
             Err(_) if last.is_some() => break,
-            scenario => scenario.map_err(Error::Input)?,
+            scenario => scenario?,
         };
         let open: Vec<CheckId> = (wanted.iter().copied())
             .filter(|check| !found.contains_key(check))
@@ -152,9 +152,7 @@ pub fn browse<E: From<Error>>(
     port: u16,
     ready: impl FnOnce() -> Result<(), E>,
 ) -> Result<Infallible, E> {
-    let bounds = options.asked.sequence()[0];
-    let scenario =
-        UntimedScenario::new(&options.plan, options.behaviour, bounds).map_err(Error::Input)?;
+    let scenario = options.scenario(options.asked.sequence()[0])?;
     let checks: Vec<CheckId> = scenario.checks().collect();
     let here = (Ipv4Addr::LOCALHOST, port);
     let taken = |error| Error::Input(format!("port {port} cannot be opened: {error}"));
@@ -186,11 +184,10 @@ fn search(
             depth: checker.max_depth() as u64,
         };
         let bytes = memory_stats().map_or(0, |memory| memory.physical_mem as u64);
-        let reached = match observer.progress(&progress) {
-            ControlFlow::Break(()) => Some(SearchLimit::Interrupt),
-            ControlFlow::Continue(()) => {
-                (bytes > options.most_bytes).then_some(SearchLimit::Memory)
-            }
+        let reached = if observer.progress(&progress).is_break() {
+            Some(SearchLimit::Interrupt)
+        } else {
+            (bytes > options.most_bytes).then_some(SearchLimit::Memory)
         };
         if let Some(reached) = reached
             && !halt.swap(true, Ordering::Relaxed)
@@ -235,14 +232,11 @@ fn counterexample(
     steps: &[SearchStep],
     check: CheckId,
 ) -> Result<Counterexample, Error> {
-    let run = match confirm(model, steps, check) {
-        Some(scenario) => Some(smallest(scenario, check, options.threads)?),
-        None => None,
-    };
+    let run = confirm(model, steps, check).map(|it| smallest(it, check, options.threads));
     Ok(Counterexample {
         bounds: model.scenario.bounds,
         steps: model.describe_steps(steps),
-        run,
+        run: run.transpose()?,
     })
 }
 

@@ -130,17 +130,15 @@ impl StateTransition<'_> {
 
     /// Returns whether the next delivery is the only reply that a client is waiting for.
     fn is_awaited(&self, wire: &ExploredConnection, direction: ConnectionDirection) -> bool {
-        match wire.opener {
-            ConnectionOpener::Client(client, _) if direction == ConnectionDirection::Backward => {
-                let first = wire.peek(direction);
-                let own = self.state.wires.iter().filter(|wire| {
-                    matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client && wire.has[0])
-                });
-                matches!(first, Some(InFlightPayload::Message(Message::Reply { .. })))
-                    && own.map(|wire| u32::from(wire.asked)).sum::<u32>() == 1
-            }
-            ConnectionOpener::Client(..) | ConnectionOpener::Node(..) => false,
-        }
+        let (ConnectionOpener::Client(client, _), ConnectionDirection::Backward) =
+            (wire.opener, direction)
+        else {
+            return false;
+        };
+        let first = wire.peek(direction);
+        let own = self.state.wires.iter().filter(|wire| {matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client && wire.has[0]) });
+        matches!(first, Some(InFlightPayload::Message(Message::Reply { .. })))
+            && own.map(|wire| u32::from(wire.asked)).sum::<u32>() == 1
     }
 
     /// Records the checks that the state violates.

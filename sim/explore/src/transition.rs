@@ -9,7 +9,7 @@ use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client;
 use rebound_sim::valkey::{
     AddressBook, Command, ConnSlot, Effect, EventLoopTurn, HostClock, Input, Message,
-    MessagePayloads, NodeId, RandomSource, Request, RequestTag, Server, StartMode,
+    MessagePayloads, NodeId, RandomSource, RequestTag, Server, StartMode,
 };
 
 use crate::scenario::{ScriptedStep, UntimedScenario};
@@ -105,41 +105,33 @@ impl<'m> StateTransition<'m> {
 
     /// Takes a step, with all its immediate consequences.
     pub(crate) fn take(&mut self, step: SearchStep) {
-        let chosen = match step {
+        let mut chosen = true;
+        match step {
             SearchStep::Deliver(wire, direction) => {
                 self.deliver(usize::from(wire), direction);
-                false
+                chosen = false;
             }
-            SearchStep::Wait => self.wait(),
+            SearchStep::Wait => chosen = self.wait(),
             SearchStep::Begin {
                 client,
                 start,
                 program,
-            } => {
-                self.begin(client, start, program);
-                true
-            }
+            } => self.begin(client, start, program),
             SearchStep::Scripted => {
                 let (_, step) = self.scenario.steps[usize::from(self.state.steps)].clone();
                 self.state.steps += 1;
                 self.run_scripted(step);
-                true
             }
             SearchStep::Break(wire) => {
                 self.state.left.losses -= 1;
                 self.break_wire(usize::from(wire));
-                true
             }
             SearchStep::Crash(node) => {
                 self.state.left.crashes -= 1;
                 self.kill(node, CloseReason::Reset);
-                true
             }
-            SearchStep::Restart(node) => {
-                self.restart(node);
-                true
-            }
-        };
+            SearchStep::Restart(node) => self.restart(node),
+        }
         self.settle();
         if chosen {
             self.state.until = self.state.now + self.scenario.stuck_after;
@@ -298,11 +290,10 @@ impl<'m> StateTransition<'m> {
     /// an idle connection it is delivered at once, as a sign of life. Otherwise the next one serves
     /// that purpose.
     fn absorb_repeated_ack(&mut self, wire: usize, message: Message) -> bool {
-        let Message::Request(Request {
-            command: Command::ReplConfAck(offset),
-            ..
-        }) = message
-        else {
+        let Message::Request(request) = message else {
+            return false;
+        };
+        let Command::ReplConfAck(offset) = request.command else {
             return false;
         };
         let offset = offset.bytes();
@@ -311,11 +302,7 @@ impl<'m> StateTransition<'m> {
             return false;
         }
         let (to, slot) = (wire.to, wire.slot);
-        if wire.queues[0].is_empty()
-            && wire.has[1]
-            && !wire.cut
-            && let Message::Request(request) = message
-        {
+        if wire.queues[0].is_empty() && wire.has[1] && !wire.cut {
             self.server(to).deliver(Input::Request(slot, request));
         }
         true

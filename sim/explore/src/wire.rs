@@ -136,21 +136,16 @@ impl ExploredConnectionState {
     /// Returns whether the next delivery is part of a handshake, which affects only this
     /// connection.
     pub(crate) fn is_handshake_next(&self, direction: ConnectionDirection) -> bool {
-        match (self.peek(direction), self.opener) {
-            (Some(InFlightPayload::Message(Message::Request(request))), _) => {
-                is_handshake(request.command)
-            }
-            (
-                Some(InFlightPayload::Message(Message::Reply { reply, .. })),
-                ConnectionOpener::Node(..),
-            ) => {
+        let Some(InFlightPayload::Message(message)) = self.peek(direction) else {
+            return false;
+        };
+        match (message, self.opener) {
+            (Message::Request(request), _) => is_handshake(request.command),
+            (Message::Reply { reply, .. }, ConnectionOpener::Node(..)) => {
                 matches!(reply, Reply::Ok | Reply::Pong)
             }
-            (
-                Some(InFlightPayload::Message(Message::Reply { tag, .. })),
-                ConnectionOpener::Client(..),
-            ) => tag == GREETING,
-            (Some(InFlightPayload::Message(_) | InFlightPayload::End(_)) | None, _) => false,
+            (Message::Reply { tag, .. }, ConnectionOpener::Client(..)) => tag == GREETING,
+            (_, _) => false,
         }
     }
 
