@@ -82,7 +82,19 @@ impl PathFaults {
 #[derive(Copy, Clone)]
 pub(super) struct PathProperties {
     pub latencies: StreamId,
+    /// Valid only if `is_lossy`. An `Option` would add a cache line to each connection.
+    losses: StreamId,
     profile: u16,
+    /// `true` if the profile loses segments even without a fault.
+    is_lossy: bool,
+}
+
+impl PathProperties {
+    /// Returns the loss stream, if the profile loses segments even without a fault.
+    #[inline]
+    pub fn losses(&self) -> Option<StreamId> {
+        self.is_lossy.then_some(self.losses)
+    }
 }
 
 /// The random draws for one segment.
@@ -212,7 +224,7 @@ impl PathTable {
         }
     }
 
-    /// Returns the route of one direction, and registers its stream if necessary.
+    /// Returns the route of one direction, and registers its streams if necessary.
     pub fn route(
         &mut self,
         path: u32,
@@ -221,9 +233,15 @@ impl PathTable {
     ) -> PathProperties {
         let index = direction.index();
         let latencies = self.streams_mut(path).latencies[index];
+        let latencies = latencies.unwrap_or_else(|| self.register(path, direction, chooser));
+        let profile = self.path(path).profiles[index];
+        let is_lossy = self.profiles[usize::from(profile)].loss != Probability::NEVER;
+        let losses = is_lossy.then(|| self.loss_stream(path, direction, chooser));
         PathProperties {
-            latencies: latencies.unwrap_or_else(|| self.register(path, direction, chooser)),
-            profile: self.path(path).profiles[index],
+            latencies,
+            losses: losses.unwrap_or(latencies),
+            profile,
+            is_lossy,
         }
     }
 
@@ -249,30 +267,26 @@ impl PathTable {
         let losses = if probability == Probability::NEVER {
             0
         } else {
-            self.draw_losses((path, conn), direction, probability, chooser)
+            let stream =
+                (route.losses()).unwrap_or_else(|| self.loss_stream(path, direction, chooser));
+            draw_losses(stream, (conn, direction), probability, chooser)
         };
         SegmentRandomDraws { latency, losses }
     }
 
+    /// Returns the loss stream of one direction, and registers it if necessary.
     #[inline(never)]
-    fn draw_losses(
+    fn loss_stream(
         &mut self,
-        (path, conn): (u32, ConnId),
+        path: u32,
         direction: Direction,
-        probability: Probability,
         chooser: &mut RandomChooser,
-    ) -> u32 {
+    ) -> StreamId {
         let index = direction.index();
-        let stream = self.streams_mut(path).losses[index].unwrap_or_else(|| {
+        self.streams_mut(path).losses[index].unwrap_or_else(|| {
             let [_, name] = self.stream_names(path, direction);
-            chooser.stream(name)
-        });
-        self.streams_mut(path).losses[index] = Some(stream);
-        let topic = ChoiceTopic::from(LOSSES[index])
-            .counted_with(DELAYS[index])
-            .part_of(conn.number());
-        let draw = |raw| u64::from(losses(raw, probability));
-        chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
+            *self.streams_mut(path).losses[index].insert(chooser.stream(name))
+        })
     }
 
     #[cold]
@@ -328,4 +342,19 @@ impl PathTable {
         let path = format!("{from}>{to}");
         ["", "/loss"].map(|what| StreamName::new("net", &path, &format!("{way}{what}")))
     }
+}
+
+/// Draws the number of consecutive lost transmissions of a connection's next segment.
+#[inline(never)]
+fn draw_losses(
+    stream: StreamId,
+    (conn, direction): (ConnId, Direction),
+    probability: Probability,
+    chooser: &mut RandomChooser,
+) -> u32 {
+    let topic = ChoiceTopic::from(LOSSES[direction.index()])
+        .counted_with(DELAYS[direction.index()])
+        .part_of(conn.number());
+    let draw = |raw| u64::from(losses(raw, probability));
+    chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
 }

@@ -16,12 +16,15 @@ impl<M> Network<M> {
         prefetch::beginning(connection, offset_of!(Connection, handshake));
     }
 
-    /// Prefetches the draw for the next segment that `side` sends. It reads the connection.
+    /// Prefetches the draws for the next segment that `side` sends. It reads the connection.
     #[inline]
     pub fn prefetch_sending(&self, conn: ConnId, side: ConnectionSide, chooser: &RandomChooser) {
         let connection = &self.connections[conn.index as usize];
         if let Some(route) = connection.pipes[side.sends().index()].route {
             chooser.prefetch(route.latencies);
+            if let Some(losses) = route.losses() {
+                chooser.prefetch(losses);
+            }
             if self.paths.has_had_faults() {
                 prefetch::whole(&self.paths.path(connection.path).faults);
             }
