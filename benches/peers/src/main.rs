@@ -37,36 +37,42 @@ const ROUNDS: RangeInclusive<u32> = 1..=1_000;
 struct Library {
     name: &'static str,
     run: fn(Storm) -> Counts,
-    /// True if it runs the same model as the first library, and not a richer one.
-    is_alike: bool,
+    /// The percentage by which its totals may differ from those of the first library.
+    tolerance: u64,
 }
+
+/// The tolerance for a library that gets the random values of the first one.
+const SAME_DRAWS: u64 = 1;
+/// The tolerance for a library that draws its own losses. With 50 clients, the number of redirects
+/// depends on about a hundred of them.
+const OWN_DRAWS: u64 = 50;
 
 /// The first entry is the baseline.
 const LIBRARIES: [Library; 5] = [
     Library {
         name: "rebound-engine",
         run: with_engine::run,
-        is_alike: true,
+        tolerance: SAME_DRAWS,
     },
     Library {
         name: "rebound-sim",
         run: with_model::run,
-        is_alike: false,
+        tolerance: OWN_DRAWS,
     },
     Library {
         name: "nexosim 1.0.0",
         run: with_nexosim::run,
-        is_alike: true,
+        tolerance: SAME_DRAWS,
     },
     Library {
         name: "madsim 0.2.34",
         run: with_madsim::run,
-        is_alike: true,
+        tolerance: SAME_DRAWS,
     },
     Library {
         name: "turmoil 0.7.2",
         run: with_turmoil::run,
-        is_alike: true,
+        tolerance: SAME_DRAWS,
     },
 ];
 
@@ -146,9 +152,9 @@ fn compare(mut arguments: impl Iterator<Item = String>) -> Result<(), String> {
     }
     let measured = measure(clients, rounds);
     let (reference, others) = measured.split_first().expect("there are libraries");
-    let alike = others.iter().zip(&LIBRARIES[1..]);
-    for (other, _) in alike.filter(|(_, library)| library.is_alike) {
-        reference.counts.compare(&other.counts).map_err(|totals| {
+    for (other, library) in others.iter().zip(&LIBRARIES[1..]) {
+        let compared = reference.counts.compare(&other.counts, library.tolerance);
+        compared.map_err(|totals| {
             let (one, another) = (reference.name, other.name);
             format!("{one} and {another} ran different workloads: {totals}")
         })?;

@@ -3,9 +3,12 @@
 use crate::Measured;
 
 const NOTES: &str = "\
-All libraries run the same model, and chance decides the same in it; only madsim draws its own
-latencies. Building the model is part of a run. rebound-sim is Rebound's whole model on
-rebound-engine: it runs the storm as a failover of two servers, and checks and hashes what happens.
+An event is the end of a think time, or the arrival of a request or a reply. Setup is part of a run.
+
+All libraries but rebound-sim run the same small model with the same random values; only madsim
+draws its own latencies. rebound-sim runs the storm on two Valkey servers over TCP, with its own
+random values, and checks and hashes what happens. Its other events, such as replication, are timed
+but not counted.
 
 nexosim runs on one thread. Two take many times as long: events hardly ever share a time.
 
@@ -19,15 +22,16 @@ time whatever happens in them, so that events cost less where there are more of 
 pub fn print(measured: &[Measured]) {
     let reference = measured[0].cost();
     println!(
-        "{:<16}{:>10}{:>10}{:>14}{:>8}",
-        "library", "events", "ns/event", "events/s", "ratio"
+        "{:<16}{:>10}{:>11}{:>10}{:>14}{:>8}",
+        "library", "events", "redirects", "ns/event", "events/s", "ratio"
     );
     for library in measured {
-        let cost = library.cost();
+        let (cost, rounds) = (library.cost(), library.costs.len() as u64);
         println!(
-            "{:<16}{:>10}{:>10.0}{:>14.0}{:>8.1}",
+            "{:<16}{:>10}{:>11}{:>10.0}{:>14.0}{:>8.1}",
             library.name,
-            library.counts.events() / library.costs.len() as u64,
+            library.counts.events() / rounds,
+            library.counts.redirects / rounds,
             cost,
             1e9 / cost,
             cost / reference,

@@ -27,14 +27,14 @@ impl Counts {
     /// Checks that the totals are those of the same workload.
     ///
     /// # Errors
-    /// Names the total that differs by more than one per cent.
-    pub fn compare(&self, other: &Counts) -> Result<(), String> {
+    /// Names the total that differs by more than `tolerance` per cent.
+    pub fn compare(&self, other: &Counts, tolerance: u64) -> Result<(), String> {
         for (what, one, another) in [
             ("events", self.events(), other.events()),
             ("served commands", self.served, other.served),
             ("redirects", self.redirects, other.redirects),
         ] {
-            if one.abs_diff(another) * 100 > one {
+            if one.abs_diff(another) * 100 > one * tolerance {
                 return Err(format!("{one} and {another} {what}"));
             }
         }

@@ -1,5 +1,5 @@
-//! The workload on Rebound's whole model: real handshakes, replication and failover rules instead of
-//! two queues, with every record hashed and checked.
+//! The workload on Rebound's whole model: Valkey servers with handshakes, data and replication
+//! instead of two queues, with every record hashed and checked. Half of the commands are writes.
 
 use std::sync::Arc;
 
@@ -14,12 +14,13 @@ use crate::storm::{
 };
 use crate::tally::Counts;
 
-/// Returns the storm as a scenario. The message by which the old primary asks the new one to take
-/// over is held for half a second, and each redirects to the other until it arrives.
+/// Returns the storm as a scenario, in which the servers are replicas of each other for a while.
+///
+/// A slow `FAILOVER` would not do. It pauses writes, so each client would wait at its first write
+/// instead of bouncing.
 fn scenario_of(clients: u32) -> String {
     let since_start = |time: Time| time.since(Time::ZERO);
-    let (steps_down, end) = (since_start(STEPS_DOWN), since_start(END));
-    let nobody_serves = TAKES_OVER.since(STEPS_DOWN);
+    let [steps_down, takes_over, end] = [STEPS_DOWN, TAKES_OVER, END].map(since_start);
     let loss_ppm = 1_000_000 / ONE_LOST_IN;
     format!(
         r#"{{
@@ -31,9 +32,8 @@ fn scenario_of(clients: u32) -> String {
   "clients": [{{"name": "app", "count": {clients}, "start": "old", "policy": "warm",
                "workload": {{"pace": {{"closed": {{"workers": 1, "think": "{MEAN_THOUGHT}"}}}}}}}}],
   "timeline": [
-    {{"at": "{steps_down}", "do": {{"command": {{"node": "old", "run": ["FAILOVER TO new 6379"]}}}}}},
-    {{"when": {{"node": "old", "failover_state": "failover-in-progress"}},
-     "do": {{"clog": {{"from": "old", "to": "new", "lasts": "{nobody_serves}"}}}}}}
+    {{"at": "{steps_down}", "do": {{"command": {{"node": "old", "run": ["REPLICAOF new 6379"]}}}}}},
+    {{"at": "{takes_over}", "do": {{"command": {{"node": "new", "run": ["REPLICAOF NO ONE"]}}}}}}
   ],
   "phases": {{"faults_until": "{end}", "load_until": "{end}"}}
 }}"#
