@@ -30,7 +30,7 @@ fn assert_drawn(found: &str, expected: &str) {
 
 #[test]
 fn a_diagram_matches_its_snapshot() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let drawn = lab.run(&BOUNCING);
     assert_eq!((drawn.code, drawn.stderr.as_str()), (1, ""));
     assert_drawn(&drawn.stdout, DRAWN);
@@ -111,7 +111,7 @@ fn rows_are_limited() {
 
 #[test]
 fn an_svg_is_self_contained() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let drawn = lab.run(&[&BOUNCING[..], &["--format", "svg"]].concat());
     assert_eq!((drawn.code, drawn.stderr.as_str()), (1, ""));
     let picture = roxmltree::Document::parse(&drawn.stdout).expect("well-formed");
@@ -167,7 +167,7 @@ fn an_svg_is_self_contained() {
 
 #[test]
 fn mermaid_is_short_enough_for_github() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let drawn = lab.run(&[&BOUNCING[..], &["--format", "mermaid"]].concat());
     assert!(drawn.stdout.starts_with("sequenceDiagram\n"));
     assert!(

@@ -12,7 +12,7 @@ fn is_drawn(html: &str) -> bool {
 #[test]
 #[ignore = "slow: draws a run of 200,000 events several times"]
 fn a_run_is_drawn_from_its_scenario_and_from_its_json_alike() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let ended = lab.run(&["report", SLOW]);
     assert_eq!(
         (ended.code, ended.stdout),
@@ -45,9 +45,9 @@ fn a_page_leads_with_the_answer() {
     let page = lab.read(PAGE);
     let places: Vec<usize> = [
         "The hand-over connection of a FAILOVER is held",
-        "<strong>bounce</strong> (readers/2, GET #136): 6921 redirects in a row",
-        "--client readers/2</code>",
-        "What happened to readers/2",
+        "<strong>bounce</strong> (app/7, GET #11): 501 redirects in a row",
+        "--client app/7</code>",
+        "What happened to app/7",
         "id=\"canvas\"",
         "id=\"findings\"",
         "Figures and hashes",
@@ -73,7 +73,7 @@ fn a_page_leads_with_the_answer() {
 #[test]
 #[ignore = "slow: draws a run of 200,000 events several times"]
 fn a_part_of_a_run_makes_a_smaller_page() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     lab.run(&["report", SLOW]);
     let ended = lab.run(&[
         "report",

@@ -52,7 +52,7 @@ fn a_fixed_behaviour_has_no_counterexample() {
 #[test]
 fn a_search_that_reaches_its_limit_is_inconclusive() {
     let lab = Lab::new();
-    let most = ["--clients", "8", "--commands", "8", "--states", "2000"];
+    let most = ["--clients", "8", "--commands", "8", "--states", "20"];
     let ended = lab.run(&[&["explore", CLEAN][..], &most].concat());
     assert_eq!(ended.code, 3, "{}", ended.stdout);
     assert!(ended.stdout.contains("stopped early"), "{}", ended.stdout);

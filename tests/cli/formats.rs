@@ -122,7 +122,7 @@ fn a_check_is_reported_in_every_format() {
     assert!(cases[3].status.is_success());
     let failure = cases[2].status.failure_as_ref();
     assert_eq!(failure.failure_type, "failed");
-    let lead = "bounce (app/3, GET #92): 2355 redirects in a row, 2354 of them back to a node";
+    let lead = "bounce (app/2, SET #13): 165 redirects in a row, 164 of them back to a node";
     assert!(failure.text.starts_with(lead), "{}", failure.text);
     assert!(failure.message.starts_with(lead), "{}", failure.message);
     for part in [
@@ -131,7 +131,7 @@ fn a_check_is_reported_in_every_format() {
         "2 of 2 runs flagged",
         "rebound replay kept/broken.json --seed 0 --behaviour 8.0.1",
         "Seed 0, step by step:",
-        " follows redirect 1 of GET #92 from old to new",
+        " follows redirect 1 of SET #13 from old to new",
     ] {
         assert!(failure.text.contains(part), "{part}: {}", failure.text);
     }

@@ -21,16 +21,38 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Creates a folder that holds the scenarios.
+    /// Creates a folder that holds the scenarios. [`SLOW`] and [`CANARY`] get a slower network and
+    /// slower clients, which leaves their findings and a tenth of their events.
     pub fn new() -> Lab {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        std::fs::create_dir(folder.path().join("scenarios")).expect("a new folder");
-        for name in [CLEAN, SLOW, CANARY] {
-            let own = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);
-            let text = std::fs::read_to_string(own).expect("a scenario");
-            std::fs::write(folder.path().join(name), text).expect("a new file");
+        let lab = Lab::with_originals();
+        let network = r#""network": {"latency": "2ms"}"#;
+        let pace = r#""pace": {"closed": {"workers": 1, "think": "100ms"}}"#;
+        for name in [SLOW, CANARY] {
+            // The lines keep their numbers.
+            let text = (lab.read(name))
+                .replace(r#""nodes": ["#, &format!(r#"{network}, "nodes": ["#))
+                .replace(r#""workload": {"#, &format!(r#""workload": {{{pace}, "#))
+                .replace(
+                    r#""warm"}"#,
+                    &format!(r#""warm", "workload": {{{pace}}}}}"#),
+                )
+                .replace(r#"-go"}"#, &format!(r#"-go", "workload": {{{pace}}}}}"#));
+            lab.write(name, &text);
         }
-        Lab { folder }
+        lab
+    }
+
+    /// Creates a folder that holds the scenarios as they are in the library.
+    pub fn with_originals() -> Lab {
+        let lab = Lab::empty();
+        for name in [CLEAN, SLOW, CANARY] {
+            let original = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);
+            lab.write(
+                name,
+                &std::fs::read_to_string(original).expect("a scenario"),
+            );
+        }
+        lab
     }
 
     /// Creates an empty folder, like the one in which a user runs an installed binary.

@@ -129,9 +129,9 @@ fn a_run_under_several_behaviours_shows_where_they_diverge() {
         .expect("a section");
     let (parting, _) = parting.split_once("</section>").expect("its end");
     for part in [
-        "<li>under 8.0.0-rc1, <strong>old</strong> handles GET #136 from readers/2: gate \
+        "<li>under 8.0.0-rc1, <strong>old</strong> handles GET #11 from app/7: gate \
          StandaloneRedirect redirects it to new:6379",
-        "<li>under merged, <strong>old</strong> handles GET #136 from readers/2: gate \
+        "<li>under merged, <strong>old</strong> handles GET #11 from app/7: gate \
          StandaloneRedirect postpones it",
     ] {
         assert!(parting.contains(part), "{parting}");

@@ -13,7 +13,7 @@ fn with<'a>(more: &[&'a str]) -> Vec<&'a str> {
 
 #[test]
 fn the_state_in_the_middle_of_a_failover_is_shown() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let ended = lab.run(&with(&["--until", "1.5s"]));
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
     for part in [
@@ -72,7 +72,7 @@ fn nodes_and_clients_can_be_chosen() {
 
 #[test]
 fn the_state_is_one_object_that_matches_its_schema() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let (code, state) = lab.json(&with(&["--until", "1.5s"]));
     assert_valid(&lab, "state", &state);
     assert_eq!(

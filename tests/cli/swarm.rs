@@ -1,15 +1,29 @@
 //! `rebound sweep --swarm`: its output, saved scenarios and errors.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
 use crate::program::{CLEAN, Lab};
 
 const SEARCH: [&str; 5] = ["sweep", CLEAN, "--swarm", "--seeds", "0..20"];
 
+/// Returns a folder in which [`CLEAN`] has few clients and a small budget, because the search adds
+/// redirect storms to it.
+fn lab() -> Lab {
+    let lab = Lab::new();
+    let mut scenario: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
+    scenario["clients"][0]["count"] = json!(2);
+    scenario["clients"][0]["workload"] =
+        json!({"pace": {"closed": {"workers": 1, "think": "100ms"}}});
+    scenario["network"] = json!({"latency": "2ms"});
+    scenario["budget"] = json!({"max_events": 20_000});
+    lab.write(CLEAN, &scenario.to_string());
+    lab
+}
+
 #[test]
 fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
-    let lab = Lab::new();
+    let lab = lab();
     let ended = lab.run(&[&SEARCH[..], &["--keep", "new/finds"]].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
     for part in [
@@ -33,8 +47,9 @@ fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
 }
 
 #[test]
+#[ignore = "slow: searches 300 seeds and shrinks every finding"]
 fn the_hazards_of_9_1_are_reported_without_a_hint() {
-    let lab = Lab::new();
+    let lab = lab();
     let anything = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/anything.json");
     let search = ["sweep", anything, "--behaviour", "9.1", "--swarm"];
     let ended = lab.run(&[&search[..], &["--seeds", "300..600", "--keep", "finds"]].concat());
@@ -51,7 +66,7 @@ fn the_hazards_of_9_1_are_reported_without_a_hint() {
 
 #[test]
 fn its_json_is_valid_and_the_same_for_any_number_of_threads() {
-    let lab = Lab::new();
+    let lab = lab();
     let of = |jobs| lab.json(&[&SEARCH[..], &["--jobs", jobs]].concat());
     let (code, report) = of("1");
     assert_eq!(code, 1);
@@ -65,7 +80,7 @@ fn its_json_is_valid_and_the_same_for_any_number_of_threads() {
 
 #[test]
 fn the_search_ends_when_it_finds_nothing_new() {
-    let lab = Lab::new();
+    let lab = lab();
     let search = [
         "sweep",
         CLEAN,
@@ -83,7 +98,7 @@ fn the_search_ends_when_it_finds_nothing_new() {
 
 #[test]
 fn inapplicable_options_are_refused_with_a_reason() {
-    let lab = Lab::new();
+    let lab = lab();
     for (options, why) in [
         (
             &["--resume", "state.json"][..],
@@ -106,7 +121,7 @@ fn inapplicable_options_are_refused_with_a_reason() {
 /// The seed alone would not reproduce the failure, because the search generated the timeline.
 #[test]
 fn a_violated_invariant_is_reported_with_a_reproduction() {
-    let lab = Lab::new();
+    let lab = lab();
     let broken = ["--behaviour", "8.0.1 but promoted-before-asked"];
     let ended = lab.run(&[&SEARCH[..], &broken].concat());
     assert_eq!(ended.code, 70, "{}", ended.stdout);

@@ -103,14 +103,14 @@ fn a_sweep_agrees_with_its_runs() {
 /// A reused world gives the same trace as a fresh one, in any order of seeds.
 #[test]
 fn seeds_give_the_same_traces_in_any_order() {
+    let lab = Lab::new();
     for (file, behaviour, seeds) in [
         (CLEAN, "8.0.1", 0..6),
         (CANARY, "8.0.0-rc1", 0..4),
         (SLOW, "8.0.0-rc1", 0..3),
         (SLOW, "8.0.1", 0..4),
     ] {
-        let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
-        let plan = Arc::new(rebound_sim::scenario::load(&file).expect("a scenario"));
+        let plan = Arc::new(rebound_sim::scenario::load(&lab.path(file)).expect("a scenario"));
         let behaviour = Behaviour::named(behaviour).expect("a behaviour");
         let new = || ScenarioRunner::new(Arc::clone(&plan), behaviour);
         let mut used = new();

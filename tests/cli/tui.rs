@@ -188,7 +188,7 @@ fn place(text: &str) -> (u64, u64) {
 
 #[test]
 fn stepping_breakpoints_and_quitting_work() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let mut session = Session::start(&lab.path(""), &SEED, (80, 24));
     // It opens at the finding.
     let text = session.shows("▶ 1.320206s bounce readers/2 GET #136: ");
@@ -325,7 +325,7 @@ fn the_terminal_is_restored_on_every_exit() {
 
 #[test]
 fn colours_can_be_disabled() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let arguments = [&SEED[..], &["--until", "1.4s"]].concat();
     let never = [&arguments[..], &["--color", "never"]].concat();
     let always = [&arguments[..], &["--color", "always"]].concat();

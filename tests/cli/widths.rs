@@ -68,7 +68,7 @@ fn no_line_is_longer_than_the_terminal() {
 
 #[test]
 fn outputs_at_each_width_are_as_expected() {
-    let lab = Lab::new();
+    let lab = Lab::with_originals();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/widths");
     let behaviours = "--behaviours 8.0.0-rc1,state-check,merged,8.0.1";
     for (name, line) in [
