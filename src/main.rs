@@ -16,7 +16,7 @@ use std::process::ExitCode;
 
 use cli::CliCommand;
 use exit::{Exit, Failure};
-use output::{Output, print_message};
+use output::{Output, print_failure, print_message};
 
 fn main() -> ExitCode {
     if let Some(code) = rebound_conform::live::trampoline::exec_if_requested(print_message) {
@@ -42,7 +42,7 @@ fn main() -> ExitCode {
     let exit = match outcome.and_then(|exit| flushed.map(|()| exit)) {
         Ok(exit) => exit,
         Err(failure) => {
-            print_message(&failure.message);
+            print_failure(&failure);
             failure.exit
         }
     };

@@ -8,9 +8,10 @@ mod spinner;
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Stdout, Write};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use rebound_sim::scenario::escape;
 use serde::Serialize;
 
-use crate::exit::Failure;
+use crate::exit::{Exit, Failure};
 use options::Color;
 pub use options::{GlobalOptions, OutputFormat};
 
@@ -209,6 +210,16 @@ pub fn ignore_broken_pipe(result: io::Result<()>) -> Result<(), Failure> {
 /// Prints a one-line message on standard error, after the program's name. Write errors are ignored.
 pub fn print_message(message: &str) {
     let _ = writeln!(io::stderr(), "rebound: {}", sanitize::message(message));
+}
+
+/// Prints the error that ends the program. An internal error is never shortened, because it may
+/// hold the scenario that reproduces it.
+pub fn print_failure(failure: &Failure) {
+    if failure.exit == Exit::Internal {
+        let _ = writeln!(io::stderr(), "rebound: {}", escape(&failure.message));
+    } else {
+        print_message(&failure.message);
+    }
 }
 
 /// Like [`print_message`], but keeps line breaks.
