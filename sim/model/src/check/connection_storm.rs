@@ -1,5 +1,6 @@
 //! `connection-storm`: one client or node opens too many connections in an interval.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
@@ -7,12 +8,20 @@ use super::rate_window::RateWindow;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
-use rebound_net::TcpEvent;
-use rebound_scenario::scenario::Plan;
+use rebound_net::{HostId, TcpEvent};
+use rebound_scenario::scenario::{HostSelector, Plan};
+
+/// With more nodes, attempts are counted per destination, since connecting to every node once is no
+/// storm.
+const MAX_NODES_COUNTED_TOGETHER: usize = 16;
 
 pub(super) struct ConnectionStorm {
     plan: Arc<Plan>,
     hosts: Vec<RateWindow>,
+    /// The windows by initiator and destination, if there are many nodes.
+    paths: BTreeMap<(HostId, HostId), RateWindow>,
+    /// The initiators of the `paths` that have been reported.
+    reported: BTreeSet<HostId>,
 }
 
 impl Check for ConnectionStorm {
@@ -23,22 +32,37 @@ impl Check for ConnectionStorm {
         ConnectionStorm {
             plan: plan.clone(),
             hosts: vec![RateWindow::default(); hosts],
+            paths: BTreeMap::new(),
+            reported: BTreeSet::new(),
         }
     }
 
     fn reset(&mut self, _plan: &Arc<Plan>) {
         self.hosts.iter_mut().for_each(RateWindow::reset);
+        self.paths.clear();
+        self.reported.clear();
     }
 
     fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
-        let Event::Net(TcpEvent::Dialled { from: host, .. }) = *event else {
+        let Event::Net(TcpEvent::Dialled { from: host, to, .. }) = *event else {
             return;
         };
         let config = &self.plan.checks.connection_storm;
-        let window = &mut self.hosts[host.0 as usize];
+        let per_destination = self.plan.nodes.len() > MAX_NODES_COUNTED_TOGETHER;
+        let window = if !per_destination {
+            &mut self.hosts[host.0 as usize]
+        } else if self.plan.selects(HostSelector::Bus, host) {
+            // `clusterCron` dials each peer at most ten times a second.
+            return;
+        } else {
+            self.paths.entry((host, to)).or_default()
+        };
         let Some(took) = window.record(now, config.max_opened, config.within) else {
             return;
         };
+        if per_destination && !self.reported.insert(host) {
+            return;
+        }
         let client = self.plan.client_at(host);
         let cause = match client {
             Some(_) => Cause::ByClient,
@@ -52,8 +76,13 @@ impl Check for ConnectionStorm {
                 Some(_) => "The client".to_owned(),
                 None => self.plan.names().host(host),
             };
+            let whereto = if per_destination {
+                format!(" to {}", self.plan.names().host(to))
+            } else {
+                String::new()
+            };
             let why = format!(
-                "{initiator} opened {} connections within {took}; {} in {} are allowed.",
+                "{initiator} opened {} connections{whereto} within {took}; {} in {} are allowed.",
                 config.max_opened + 1,
                 config.max_opened,
                 config.within

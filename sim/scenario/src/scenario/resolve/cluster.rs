@@ -163,10 +163,9 @@ fn check_no_chains(nodes: &[NodePlan]) -> Result<()> {
 
 /// Returns for each node whether it starts alone. Such a node has no slots, replicas or primary.
 fn alone(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<bool>> {
-    for (index, node) in scenario.nodes.iter().enumerate() {
+    for (index, node) in scenario.nodes.iter().enumerate().filter(|(_, it)| it.alone) {
         let replica = (nodes.iter()).find(|other| other.replica_of == Some(NodeId(index as u16)));
         let what = match replica {
-            _ if !node.alone => continue,
             Some(replica) => format!("\"{}\" is its replica", replica.name),
             None if node.slots.is_some() => "it has \"slots\"".to_owned(),
             None if node.replica_of.is_some() => "it has a primary".to_owned(),

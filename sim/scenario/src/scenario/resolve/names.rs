@@ -1,6 +1,6 @@
 //! Resolution of the names of nodes, client groups, sets of hosts and behaviours.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::nodes::DNS_NAME_PORT;
 use super::sentinel::DEFAULT_SENTINELS;
@@ -41,7 +41,7 @@ impl<'s> NameTable<'s> {
         check_numbers(scenario)?;
         let (nodes, groups) = (&scenario.nodes, &scenario.clients);
         let sentinels = sentinels(scenario);
-        let mut seen: Vec<(String, &str)> = Vec::new();
+        let mut seen: BTreeMap<String, String> = BTreeMap::new();
         let indices = (nodes.iter().enumerate())
             .map(|(i, node)| (format!("nodes[{i}].name"), node.name.as_str()))
             .chain(
@@ -67,14 +67,13 @@ impl<'s> NameTable<'s> {
                 );
             }
             // Servers compare hosts regardless of case.
-            if let Some((other, _)) = seen.iter().find(|(_, n)| n.eq_ignore_ascii_case(name)) {
+            if let Some(other) = seen.insert(name.to_ascii_lowercase(), path.clone()) {
                 let message = format!(
                     "\"{name}\" is already the name of {}: expected another one",
                     other.trim_end_matches(".name")
                 );
                 return Err(FieldError::new(path, message));
             }
-            seen.push((path, name));
         }
         Ok(NameTable {
             nodes: nodes.iter().map(|node| node.name.as_str()).collect(),
@@ -303,6 +302,7 @@ impl<'s> NameTable<'s> {
 /// Returns the nodes' addresses. A name of the form `host:port` gives both.
 pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
     let mut nodes: Vec<(&str, u16)> = Vec::new();
+    let mut taken: BTreeMap<(String, u16), usize> = BTreeMap::new();
     for (index, node) in scenario.nodes.iter().enumerate() {
         let at = |field: &str| format!("nodes[{index}].{field}");
         let Some((host, in_name)) = split_host_and_port(&node.name) else {
@@ -320,8 +320,7 @@ pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
                 "found {port}, but the name says {other}: expected one port"
             );
         }
-        let is_same = |it: &(&str, u16)| it.0.eq_ignore_ascii_case(host) && it.1 == port;
-        if let Some(other) = nodes.iter().position(is_same) {
+        if let Some(other) = taken.insert((host.to_ascii_lowercase(), port), index) {
             bail!(
                 at("name"),
                 "nodes[{other}] has this host and port: expected another address"
@@ -330,8 +329,8 @@ pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
         nodes.push((host, port));
     }
     for (index, DnsName { name, .. }) in scenario.names.iter().enumerate() {
-        let is_taken = |it: &(&str, u16)| it.0.eq_ignore_ascii_case(name) && it.1 == DNS_NAME_PORT;
-        if split_host_and_port(name) != Some((name, None)) || nodes.iter().any(is_taken) {
+        let is_taken = taken.contains_key(&(name.to_ascii_lowercase(), DNS_NAME_PORT));
+        if split_host_and_port(name) != Some((name, None)) || is_taken {
             bail!(
                 format!("names[{index}].name"),
                 "name {}: expected a host without a port, and not that of a node",
@@ -345,7 +344,7 @@ pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
     ))
 }
 
-/// Bounds the number of names. This comes first, because the search for duplicates is quadratic.
+/// Bounds the number of names. This comes first, because looking up a name is linear.
 fn check_numbers(scenario: &ScenarioFile) -> Result<()> {
     let nodes = scenario.nodes.len();
     if !(1..=MAX_NODES).contains(&nodes) {

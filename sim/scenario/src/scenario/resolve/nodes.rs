@@ -1,5 +1,7 @@
 //! Validation of the nodes: replication topology, behaviours and configuration.
 
+use std::collections::BTreeMap;
+
 use super::{FieldError, Result, check, names};
 use crate::scenario::format::{NodeSection, ScenarioFile};
 use crate::scenario::plan::NodePlan;
@@ -17,12 +19,14 @@ pub(crate) const DNS_NAME_PORT: u16 = 6379;
 pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
     let written = &scenario.nodes;
     let shared = config("config", &Config::default(), scenario.config.as_ref())?;
+    let ids = written.iter().zip(0..);
+    let ids: BTreeMap<&str, NodeId> = ids.map(|(node, id)| (&*node.name, NodeId(id))).collect();
     let mut nodes = Vec::with_capacity(written.len());
     for (index, node) in written.iter().enumerate() {
         let path = format!("nodes[{index}]");
         nodes.push(NodePlan {
             name: node.name.clone(),
-            replica_of: primary_of(&path, node, written)?,
+            replica_of: primary_of(&path, node, written, &ids)?,
             behaviour: match &node.behaviour {
                 Some(name) => Some(node_behaviour(format!("{path}.behaviour"), name)?),
                 None => None,
@@ -69,16 +73,21 @@ pub(super) fn first_primary(nodes: &[NodePlan]) -> NodeId {
     NodeId(index.unwrap_or(0) as u16)
 }
 
-fn primary_of(path: &str, node: &NodeSection, all: &[NodeSection]) -> Result<Option<NodeId>> {
+fn primary_of(
+    path: &str,
+    node: &NodeSection,
+    all: &[NodeSection],
+    ids: &BTreeMap<&str, NodeId>,
+) -> Result<Option<NodeId>> {
     let Some(wanted) = &node.replica_of else {
         return Ok(None);
     };
-    let names: Vec<&str> = all.iter().map(|node| node.name.as_str()).collect();
-    let Some(index) = names.iter().position(|name| name == wanted) else {
+    let Some(id) = ids.get(wanted.as_str()) else {
+        let names: Vec<&str> = all.iter().map(|node| node.name.as_str()).collect();
         let message = no_such("node", "nodes", wanted, &names);
         return Err(FieldError::new(format!("{path}.replica_of"), message));
     };
-    Ok(Some(NodeId(index as u16)))
+    Ok(Some(*id))
 }
 
 /// Requires every replication chain to end at a primary.
