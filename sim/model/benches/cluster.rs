@@ -54,7 +54,6 @@ fn run(nodes: u64, version: &str, seconds: u64) -> Result<(), Box<dyn Error>> {
             "do": {"crash": {"node": "shard-0-0"}},
         }],
         "phases": {"faults_until": end, "load_until": end},
-        "budget": {"max_events": 1_000_000_000, "max_backlog": 20_000_000, "max_memory": 8_000_000_000_u64},
     });
     let started = Instant::now();
     let plan = Arc::new(scenario::parse(&file.to_string(), "large-cluster.json")?);
