@@ -184,8 +184,8 @@ pub enum ClientEvent {
     SubscriptionLost {
         /// The channel.
         channel: u32,
-        /// True if the library resubscribes without telling the application. The new `SUBSCRIBE` is
-        /// traced like any other.
+        /// True if the application is not told, because the library resubscribes or has not noticed.
+        /// A new `SUBSCRIBE` is traced like any other.
         again: bool,
     },
     /// A command completes.

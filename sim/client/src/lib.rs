@@ -24,11 +24,12 @@ pub use interface::{ClientId, ClientRandomStreams, ConnSlot, Context, Effect, In
 pub use machine::PrefetchDepth;
 pub use machine::{Client, PendingCommand, WaitReason};
 pub use policy::{
-    Backoff, ClusterPolicy, DialSchedule, DisconnectAction, DiscoveryMethod, EpochPolicy,
-    ErrorAction, InitialTargetNode, KeepalivePolicy, PipelineRetry, Policy, QueryConnection,
-    ReadFrom, RedirectAction, RedirectConnection, RedirectScope, RefreshPolicy, RefreshTarget,
-    RefreshTrigger, RetriedCommands, RetryBudget, RetryTarget, SelfRedirectAction, SentinelOrder,
-    SentinelPolicy, SurfacedRedirectHandling, TimeoutAction,
+    Backoff, ClusterPolicy, DialBreaker, DialRound, DialSchedule, DisconnectAction,
+    DiscoveryMethod, EpochPolicy, ErrorAction, InitialTargetNode, KeepalivePolicy, PipelineRetry,
+    Policy, QueryConnection, ReadFrom, RedirectAction, RedirectConnection, RedirectScope,
+    RefreshPolicy, RefreshTarget, RefreshTrigger, RetriedCommands, RetryBudget, RetryTarget,
+    SelfRedirectAction, SentinelOrder, SentinelPolicy, SubscriptionHandling,
+    SurfacedRedirectHandling, TimeoutAction,
 };
 pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};
 pub use spec::{ClientSpec, check_in_cluster};

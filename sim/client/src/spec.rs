@@ -134,6 +134,26 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
     if let Some(refresh) = policy.refresh {
         zero("refresh", refresh)?;
     }
+    let breaker = policy.dial_breaker;
+    for (name, is_zero) in [
+        ("dial_round.dials", policy.dials_per_round() == 0),
+        (
+            "dial_breaker.after",
+            breaker.is_some_and(|it| it.after == 0),
+        ),
+        (
+            "dial_breaker.probe_every",
+            breaker.is_some_and(|it| it.probe_every == Duration::ZERO),
+        ),
+        (
+            "subscriber_redial",
+            policy.subscriber_redial == Some(Duration::ZERO),
+        ),
+    ] {
+        if is_zero {
+            return Err(format!("policy.{name} is 0: expected more than 0"));
+        }
+    }
     if policy.scope == RedirectScope::Command && policy.reach != RedirectConnection::Warm {
         return Err(
             "policy.scope \"command\" needs policy.reach \"warm\": a new connection or pool \
@@ -331,6 +351,7 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::policy::{DialBreaker, DialRound};
     use crate::presets::policy;
     use crate::workload::CommandMix;
 
@@ -379,6 +400,16 @@ mod tests {
             },
             "policy.scope",
         );
+        let round = DialRound {
+            dials: 0,
+            pause: Duration::ZERO,
+        };
+        rejects(|p, _| p.dial_round = Some(round), "dial_round.dials");
+        let breaker = DialBreaker {
+            after: 1,
+            probe_every: Duration::ZERO,
+        };
+        rejects(|p, _| p.dial_breaker = Some(breaker), "probe_every");
         let error = ClientSpec::new(policy("warm").expect("known"), Workload::default(), 0);
         assert!(error.is_err());
     }

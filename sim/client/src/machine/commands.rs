@@ -246,6 +246,7 @@ impl Client {
                 self.clear_results(batch);
                 self.fail(ctx, batch, CommandOutcome::TimedOut);
             }
+            AfterBackoffAction::Reject => self.on_unreachable(spec, ctx, batch),
             AfterBackoffAction::Resend => self.resend(spec, ctx, batch),
             AfterBackoffAction::Retry | AfterBackoffAction::Dial => self.retry(spec, ctx, batch),
         }

@@ -43,7 +43,9 @@ impl Client {
     ) -> u32 {
         let most = match class {
             ConnectionPurpose::Shared => u32::from(spec.workload.connections),
-            ConnectionPurpose::Subscriber | ConnectionPurpose::Queries => 1,
+            ConnectionPurpose::Subscriber
+            | ConnectionPurpose::Queries
+            | ConnectionPurpose::Check => 1,
             ConnectionPurpose::Blocking | ConnectionPurpose::Move | ConnectionPurpose::Events => {
                 u32::MAX
             }
@@ -125,6 +127,11 @@ impl Client {
         conn.state = ConnState::Ready;
         conn.deadline = Time::NEVER;
         let addr = conn.addr;
+        if conn.class == ConnectionPurpose::Check {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.conns.release(slot);
+            return self.close_breaker(spec, addr);
+        }
         self.end_outage(addr);
         if self.moving.is_some_and(|moving| moving.slot == slot) {
             self.complete_move(spec, ctx);
@@ -134,6 +141,9 @@ impl Client {
         }
         if std::mem::take(&mut self.conns.at(slot).asks_topology) {
             self.send_topology_query(spec, ctx, slot);
+        }
+        if std::mem::take(&mut self.conns.at(slot).asks_also) {
+            self.send_cluster_slots(ctx, slot);
         }
         if self.conns.at(slot).class == ConnectionPurpose::Events {
             self.subscribe_to_events(ctx, slot);
@@ -183,9 +193,15 @@ impl Client {
         let probing = self.conns.at(slot).probe;
         let asks_topology = self.conns.at(slot).asks_topology;
         let addr = self.conns.at(slot).addr;
-        self.record_failed_dial(spec, ctx, addr);
+        let conn = self.conns.at(slot);
+        // A failure that nothing waits for must not trigger a refresh, which would repeat it.
+        let is_optional = conn.class == ConnectionPurpose::Check
+            || (conn.asks_also && !asks_topology && waiting.is_empty());
+        if !is_optional {
+            self.record_failed_dial(spec, ctx, addr);
+        }
         self.free_connection(spec, ctx, slot);
-        if self.topology.is_some() {
+        if self.topology.is_some() && !is_optional {
             self.on_topology_conn_lost(spec, ctx, slot, asks_topology, RefreshTrigger::Unreachable);
         }
         if self.moving.is_some_and(|moving| moving.slot == slot) {

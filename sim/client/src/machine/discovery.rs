@@ -242,6 +242,10 @@ impl Client {
                     self.schedule_probe(ctx, Backoff::NONE);
                     return;
                 }
+                // A Sentinel client's search ends at the node, whose own backoff may be running.
+                let running = (spec.policy.sentinel)
+                    .and_then(|_| self.remaining_backoff(self.probe.addr, ctx.now));
+                let backoff = running.map_or(backoff, Backoff::constant);
                 self.probe.addr = self.first_probe_target(spec);
                 if self.probe.tries + 1 >= attempts {
                     self.finish_probe(spec, ctx.now);

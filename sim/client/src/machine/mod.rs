@@ -3,6 +3,7 @@
 //! Each submodule adds the methods for one concern. Commands travel in batches: a single command, a
 //! pipeline or a transaction.
 
+mod breaker;
 mod canonical;
 mod commands;
 mod connections;
@@ -23,6 +24,7 @@ use std::collections::VecDeque;
 
 pub use self::prefetch::PrefetchDepth;
 
+use self::breaker::BreakerState;
 use self::commands::NO_WORKER;
 use self::discovery::PrimaryProbe;
 use self::fast_path::ClientFastPath;
@@ -101,6 +103,7 @@ pub struct Client {
     command_index: CommandIndex,
     conns: ConnPool,
     outages: Vec<NodeOutage>,
+    breakers: Vec<BreakerState>,
     moving: Option<PendingPrimarySwitch>,
     probe: PrimaryProbe,
     sentinels: SentinelDiscovery,
@@ -218,6 +221,7 @@ impl Client {
             command_index: CommandIndex::default(),
             conns: ConnPool::default(),
             outages: Vec::new(),
+            breakers: Vec::new(),
             moving: None,
             probe: PrimaryProbe::default(),
             sentinels: SentinelDiscovery::default(),
@@ -250,6 +254,7 @@ impl Client {
             command_index,
             conns,
             outages,
+            breakers,
             moving,
             probe,
             sentinels,
@@ -275,6 +280,7 @@ impl Client {
         command_index.clear();
         conns.clear();
         outages.clear();
+        breakers.clear();
         *moving = None;
         *probe = PrimaryProbe::default();
         *sentinels = SentinelDiscovery::default();
@@ -426,6 +432,7 @@ impl Client {
         self.run_connections(spec, ctx);
         self.run_subscriptions(spec, ctx);
         self.run_batches(spec, ctx);
+        self.run_breakers(spec, ctx);
         self.run_probe(spec, ctx);
         self.run_topology(spec, ctx);
         self.run_sentinel_events(spec, ctx);
@@ -467,6 +474,7 @@ impl Client {
             .min(self.arrival)
             .min(self.conns.earliest)
             .min(self.batches.earliest)
+            .min(self.breakers_due())
             .min(self.probe_due())
             .min(self.sentinel_events_due())
             .min(self.topology_due())
@@ -531,7 +539,10 @@ impl Client {
             BatchState::Sleeping(AfterBackoffAction::Follow(to)) => WaitReason::Redirect { to, at },
             BatchState::Sleeping(AfterBackoffAction::Retry) => WaitReason::Retry { to, at },
             BatchState::Sleeping(
-                AfterBackoffAction::Dial | AfterBackoffAction::Resend | AfterBackoffAction::TimeOut,
+                AfterBackoffAction::Dial
+                | AfterBackoffAction::Resend
+                | AfterBackoffAction::TimeOut
+                | AfterBackoffAction::Reject,
             ) => WaitReason::Redial { to, at },
             BatchState::Parked(BatchWaitReason::Move) => {
                 WaitReason::Connection(self.moving.map_or(to, |moving| moving.to))

@@ -5,7 +5,7 @@ use super::epochs::node_of;
 use super::generate::CommandRequests;
 use super::in_flight::CommandResult;
 use super::retries::next_retry;
-use super::subscriptions::Subscription;
+use super::subscriptions::{Subscription, lose_unnoticed};
 use crate::event::{ClientEvent, CommandOutcome, ReadResult};
 use crate::interface::{Context, Effect};
 use crate::policy::{
@@ -203,6 +203,10 @@ impl Client {
         source: ReplyConnection,
         alone: bool,
     ) {
+        let is_ignored = self.ignores_refusal(spec, member);
+        if is_ignored {
+            self.in_flight[member as usize].answer = CommandResult::Served;
+        }
         let answer = self.in_flight[member as usize].answer;
         if let CommandResult::Failed(kind) = answer {
             self.refresh_after_error(spec, ctx, kind);
@@ -231,8 +235,9 @@ impl Client {
                 return;
             }
         };
-        if let CommandRequests::Single(Command::Subscribe(channel)) =
-            self.in_flight[member as usize].body
+        let body = self.in_flight[member as usize].body;
+        self.end(ctx, member, outcome);
+        if let CommandRequests::Single(Command::Subscribe(channel)) = body
             && outcome == CommandOutcome::Served
         {
             self.subscriptions.push(Subscription {
@@ -240,8 +245,10 @@ impl Client {
                 slot: source.slot,
                 generation: source.generation,
             });
+            if is_ignored {
+                lose_unnoticed(ctx, channel);
+            }
         }
-        self.end(ctx, member, outcome);
         if alone {
             self.batches.release(batch);
         }
@@ -371,7 +378,7 @@ impl Client {
         }
     }
 
-    fn is_past_deadline(&mut self, spec: &ClientSpec, now: Time, batch: u16) -> bool {
+    pub(super) fn is_past_deadline(&mut self, spec: &ClientSpec, now: Time, batch: u16) -> bool {
         let since = now.since(self.batches.at(batch).issued_at);
         spec.policy
             .redirect_deadline

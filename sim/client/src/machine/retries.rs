@@ -37,6 +37,12 @@ pub(super) fn next_retry(policy: &Policy, batch: &CommandBatch, of_its_kind: u32
     (spent < budget.retries).then_some(spent)
 }
 
+/// Returns true if a batch's latest connection failure has completed a round.
+fn ends_round(policy: &Policy, batch: &CommandBatch) -> bool {
+    let resends = policy.retry_budget.map_or(0, |_| batch.resends);
+    (batch.dial_failures.saturating_add(resends)).is_multiple_of(policy.dials_per_round())
+}
+
 impl Client {
     /// Returns true if the policy retries all unfinished commands of a batch.
     pub(super) fn is_retried(&self, spec: &ClientSpec, batch: u16) -> bool {
@@ -71,13 +77,26 @@ impl Client {
         entry.redirected = false;
         entry.asking = false;
         entry.cause = CommandOutcome::Unreachable;
+        if let Some(wait) = policy.subscriber_redial
+            && entry.class == ConnectionPurpose::Subscriber
+        {
+            return self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Dial);
+        }
         let retry = next_retry(policy, entry, entry.dial_failures);
         entry.dial_failures = entry.dial_failures.saturating_add(1);
-        let failures = entry.dial_failures;
-        let Some(retry) = retry.filter(|_| policy.dial_attempts.is_none_or(|most| failures < most))
-        else {
+        let (addr, failures) = (entry.addr, entry.dial_failures);
+        let ends_round = ends_round(policy, entry);
+        if ends_round && entry.class != ConnectionPurpose::Subscriber {
+            self.count_failed_round(spec, ctx.now, addr);
+        }
+        let is_allowed = policy.dial_attempts.is_none_or(|most| failures < most)
+            && !self.is_past_deadline(spec, ctx.now, batch);
+        let Some(retry) = retry.filter(|_| is_allowed) else {
             return self.fail(ctx, batch, CommandOutcome::Unreachable);
         };
+        if let Some(round) = policy.dial_round.filter(|_| !ends_round) {
+            return self.back_off(spec, ctx, batch, round.pause, AfterBackoffAction::Dial);
+        }
         let backoff = match (policy.on_disconnect, policy.sentinel) {
             // A Sentinel may keep naming a dead node, so every search would succeed. Count failed
             // dials instead.
@@ -85,7 +104,6 @@ impl Client {
                 if failures >= attempts {
                     return self.fail(ctx, batch, CommandOutcome::Unreachable);
                 }
-                let addr = self.batches.at(batch).addr;
                 self.distrust_primary(addr);
                 backoff
             }
@@ -93,14 +111,16 @@ impl Client {
                 if self.try_rediscover(spec, ctx, batch, CommandOutcome::Unreachable) {
                     return;
                 }
-                match policy.dial_schedule {
-                    DialSchedule::PerCommand => policy.dial_backoff,
-                    // The batch waits in `wait_out_outage`.
-                    DialSchedule::PerNode => Backoff::NONE,
-                }
+                policy.dial_backoff
             }
         };
-        let wait = backoff.wait(retry, "dial-wait", ctx);
+        let wait = match policy.dial_schedule {
+            DialSchedule::PerCommand => {
+                backoff.wait(retry / policy.dials_per_round(), "dial-wait", ctx)
+            }
+            // The batch waits in `wait_out_outage`.
+            DialSchedule::PerNode => Duration::ZERO,
+        };
         self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Dial);
     }
 
@@ -169,25 +189,31 @@ impl Client {
         let target = spec.policy.cluster.as_ref().map(|policy| policy.retry_at);
         let entry = self.batches.at(batch);
         let failed = entry.addr;
-        let is_migrating = entry.cause == CommandOutcome::Error(ErrorKind::TryAgain);
+        let is_subscriber = entry.class == ConnectionPurpose::Subscriber;
+        let refreshes = match entry.cause {
+            CommandOutcome::Error(kind) => kind != ErrorKind::TryAgain,
+            CommandOutcome::Served
+            | CommandOutcome::Redirect
+            | CommandOutcome::TimedOut
+            | CommandOutcome::Disconnected
+            | CommandOutcome::Unreachable => ends_round(&spec.policy, entry),
+        };
         let detour = match target {
-            None | Some(RetryTarget::Owner) => None,
-            Some(RetryTarget::RefreshedOwner) if is_migrating => None,
-            Some(RetryTarget::RefreshedOwner) => {
+            _ if self.renews_anywhere(spec, batch) => self.random_node(ctx),
+            Some(RetryTarget::RefreshedOwner | RetryTarget::RefreshedAnyPrimary) if refreshes => {
                 self.batches.at(batch).deadline = Time::NEVER;
                 self.batches.park(batch, BatchWaitReason::SlotMap);
                 self.clear_results(batch);
                 return self.ensure_refresh(spec, ctx);
             }
-            Some(RetryTarget::AnyPrimary) => self.random_primary(ctx),
+            None | Some(RetryTarget::Owner | RetryTarget::RefreshedOwner) => None,
+            Some(RetryTarget::AnyPrimary | RetryTarget::RefreshedAnyPrimary) => {
+                self.random_primary(ctx)
+            }
+            Some(RetryTarget::SameNode) => (!is_subscriber).then_some(failed),
             Some(RetryTarget::OtherNode) => self.random_other_node(ctx, failed),
         };
-        if let Some(addr) = detour {
-            let entry = self.batches.at(batch);
-            entry.addr = addr;
-            entry.redirected = true;
-        }
-        self.dispatch(spec, ctx, batch);
+        self.dispatch_to(spec, ctx, batch, detour);
     }
 
     /// Holds back or interrupts a batch whose node has an outage. Returns true if it did.
@@ -229,7 +255,13 @@ impl Client {
         true
     }
 
-    fn has_ready_connection(&self, addr: Addr) -> bool {
+    /// Returns the time until `addr` may be dialled again, if its backoff is running.
+    pub(super) fn remaining_backoff(&self, addr: Addr, now: Time) -> Option<Duration> {
+        let outage = self.outages.iter().find(|outage| outage.addr == addr)?;
+        (outage.dial_at > now).then(|| outage.dial_at.since(now))
+    }
+
+    pub(super) fn has_ready_connection(&self, addr: Addr) -> bool {
         let mut pool = self.conns.pooled();
         pool.any(|(_, conn)| conn.addr == addr && conn.state == ConnState::Ready)
     }

@@ -25,7 +25,7 @@ fn sends_all_to_primary(spec: &ClientSpec) -> bool {
 }
 
 /// Chooses one of `count` targets for a retry.
-fn draw_retry_target(ctx: &mut Context<'_>, count: u32) -> u32 {
+pub(super) fn draw_retry_target(ctx: &mut Context<'_>, count: u32) -> u32 {
     if count <= 1 {
         return 0;
     }
@@ -68,7 +68,7 @@ impl Client {
         if sends_all_to_primary(spec) {
             entry.addr = primary;
         }
-        if self.wait_out_outage(spec, ctx, batch) {
+        if self.wait_out_outage(spec, ctx, batch) || self.reject_at_breaker(spec, ctx, batch) {
             return;
         }
         if self.needs_discovery(spec) {
@@ -154,6 +154,28 @@ impl Client {
         let ranges = slots.ranges(ctx.topologies);
         let drawn = draw_retry_target(ctx, ranges.len() as u32);
         slots.owner(ranges.get(drawn as usize)?.first, ctx.topologies)
+    }
+
+    /// Returns a random known node of the cluster.
+    pub(super) fn random_node(&self, ctx: &mut Context<'_>) -> Option<Addr> {
+        let slots = &self.topology.as_ref()?.slots;
+        Some(slots.nth(draw_retry_target(ctx, slots.count())))
+    }
+
+    /// Dispatches a batch to `detour`, or else by the usual rules.
+    pub(super) fn dispatch_to(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        detour: Option<Addr>,
+    ) {
+        if let Some(addr) = detour {
+            let entry = self.batches.at(batch);
+            entry.addr = addr;
+            entry.redirected = true;
+        }
+        self.dispatch(spec, ctx, batch);
     }
 
     /// Returns a random known node other than `failed`, unless that is the only one.

@@ -137,7 +137,8 @@ impl Client {
 
     fn is_connected_to_primary(&self) -> bool {
         let mut pool = self.conns.pooled();
-        pool.any(|(_, conn)| conn.addr == self.primary && conn.class != ConnectionPurpose::Queries)
+        let own = [ConnectionPurpose::Queries, ConnectionPurpose::Check];
+        pool.any(|(_, conn)| conn.addr == self.primary && !own.contains(&conn.class))
     }
 
     /// Marks the primary as doubtful after a connection to it has failed, if the policy queries
@@ -220,10 +221,40 @@ impl Client {
         if policy.order == SentinelOrder::InTurn {
             self.sentinels.advance(spec);
         }
+        if policy.checks_nodes {
+            for node in 0..spec.nodes {
+                self.connection_to(spec, ctx, ConnectionPurpose::Check, Addr(node));
+            }
+        }
         if policy.check_role {
             self.schedule_probe(ctx, Backoff::NONE);
         } else {
             self.adopt_primary(spec, ctx);
+        }
+    }
+
+    /// Fails the batches that wait for a connection to `addr`.
+    fn fail_waiting(&mut self, ctx: &mut Context<'_>, addr: Addr) {
+        for batch in 0..self.batches.table.len() as u16 {
+            let entry = self.batches.at(batch);
+            let is_queued = entry.state == BatchState::Queued;
+            let is_backing_off = matches!(
+                entry.state,
+                BatchState::Sleeping(
+                    AfterBackoffAction::Dial
+                        | AfterBackoffAction::Resend
+                        | AfterBackoffAction::TimeOut
+                )
+            );
+            if entry.addr != addr || !(is_queued || is_backing_off) {
+                continue;
+            }
+            entry.deadline = Time::NEVER;
+            if is_queued {
+                let slot = entry.slot;
+                self.conns.stop_waiting(slot, batch);
+            }
+            self.fail(ctx, batch, CommandOutcome::Disconnected);
         }
     }
 
@@ -233,11 +264,15 @@ impl Client {
         let searched = matches!(self.probe.goal, PrimaryProbeReason::Search { .. });
         self.sentinels.confidence = PrimaryConfidence::Trusted;
         self.finish_probe(spec, ctx.now);
+        self.probe_named_primary(spec, ctx);
         if searched {
             self.finish_search(spec, ctx, true);
         }
         // A client that starts at a Sentinel has no former primary, and keeps its subscription.
         if old != self.primary && spec.policy.sentinel.is_some() && !spec.is_sentinel(old) {
+            if spec.policy.sentinel.is_some_and(|it| it.fails_waiting) {
+                self.fail_waiting(ctx, old);
+            }
             self.abandon_node(spec, ctx, old);
             // Batches that were backing off from the old primary can proceed immediately.
             for batch in 0..self.batches.table.len() {

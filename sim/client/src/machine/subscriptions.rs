@@ -2,12 +2,15 @@
 
 use super::Client;
 use super::commands::NO_WORKER;
-use super::generate::GeneratedCommand;
+use super::generate::{CommandRequests, GeneratedCommand};
+use super::in_flight::CommandResult;
 use crate::event::ClientEvent;
 use crate::interface::{Context, Effect};
+use crate::policy::SubscriptionHandling;
 use crate::spec::ClientSpec;
 use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::Duration;
+use rebound_server::valkey::{Command, CommandKind};
 
 /// A confirmed subscription.
 #[derive(Copy, Clone, Debug, Hash)]
@@ -18,7 +21,41 @@ pub(super) struct Subscription {
     pub generation: u32,
 }
 
+fn handling(spec: &ClientSpec) -> SubscriptionHandling {
+    let cluster = spec.policy.cluster.as_ref();
+    cluster.map_or(SubscriptionHandling::Checked, |it| it.subscriptions)
+}
+
+/// Traces that no node serves a subscription, although the library believes that one does.
+pub(super) fn lose_unnoticed(ctx: &mut Context<'_>, channel: u32) {
+    let again = true;
+    (ctx.effects).push(Effect::Note(ClientEvent::SubscriptionLost {
+        channel,
+        again,
+    }));
+}
+
 impl Client {
+    /// Returns true if a node has refused a subscription and the library takes that for success.
+    #[inline]
+    pub(super) fn ignores_refusal(&self, spec: &ClientSpec, member: u32) -> bool {
+        let member = &self.in_flight[member as usize];
+        matches!(member.body, CommandRequests::Single(Command::Subscribe(_)))
+            && matches!(
+                member.answer,
+                CommandResult::Failed(_) | CommandResult::Redirected(_)
+            )
+            && handling(spec) != SubscriptionHandling::Checked
+    }
+
+    /// Returns true if a batch is a subscription that the library renews at a random node.
+    pub(super) fn renews_anywhere(&self, spec: &ClientSpec, batch: u16) -> bool {
+        let entry = &self.batches.table[usize::from(batch)];
+        handling(spec) == SubscriptionHandling::UncheckedAnyNode
+            && entry.class == ConnectionPurpose::Subscriber
+            && self.in_flight[entry.members[entry.first] as usize].kind == CommandKind::SSubscribe
+    }
+
     /// Ends or renews the subscriptions whose connections have closed.
     #[inline]
     pub(super) fn run_subscriptions(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
@@ -49,6 +86,9 @@ impl Client {
         slot: u32,
         channel: u32,
     ) {
+        if handling(spec) != SubscriptionHandling::Checked {
+            return lose_unnoticed(ctx, channel);
+        }
         let before = self.subscriptions.len();
         (self.subscriptions).retain(|it| (it.channel, it.slot) != (channel, slot));
         if self.subscriptions.len() < before {
@@ -73,6 +113,8 @@ impl Client {
         self.add(spec, ctx, batch, subscribe, NO_WORKER, ctx.now);
         self.renewed += 1;
         self.batches.at(batch).each = true;
-        self.dispatch(spec, ctx, batch);
+        let anywhere = self.renews_anywhere(spec, batch);
+        let detour = anywhere.then(|| self.random_node(ctx)).flatten();
+        self.dispatch_to(spec, ctx, batch, detour);
     }
 }

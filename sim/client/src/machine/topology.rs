@@ -1,9 +1,9 @@
-//! Slot map refreshes with `CLUSTER SLOTS`. At most one query is outstanding.
+//! Slot map refreshes with `CLUSTER SLOTS`. A refresh waits for one query at a time.
 
-use super::routing::has_no_map;
+use super::routing::{draw_retry_target, has_no_map};
 use super::{Client, InternalRequest};
 use crate::interface::Context;
-use crate::policy::{QueryConnection, RefreshPolicy, RefreshTarget, RefreshTrigger};
+use crate::policy::{QueryConnection, RefreshPolicy, RefreshTarget, RefreshTrigger, RetryTarget};
 use crate::spec::ClientSpec;
 use crate::tables::batches::BatchWaitReason;
 use crate::tables::pool::{ConnState, ConnectionPurpose};
@@ -22,6 +22,8 @@ enum TopologyRefreshState {
     Sent(u32),
     /// Waiting until the deadline to query the next node.
     Backoff,
+    /// Processing the reply until the deadline.
+    Processing,
 }
 
 /// A cluster client's slot map and the state of its refresh.
@@ -31,6 +33,10 @@ pub(super) struct TopologyState {
     query: TopologyRefreshState,
     /// The node to query.
     addr: Addr,
+    /// True if the query uses the connection for commands, whatever `ask_over` says.
+    is_inline: bool,
+    /// The node that the client started at.
+    seed: Addr,
     /// Failed queries in the current round. A round covers all known nodes.
     tried: u32,
     rounds: u32,
@@ -51,6 +57,8 @@ impl TopologyState {
             slots: SlotCache::default(),
             query: TopologyRefreshState::None,
             addr: Addr(0),
+            is_inline: false,
+            seed: Addr(0),
             tried: 0,
             rounds: 0,
             deadline: Time::NEVER,
@@ -63,6 +71,8 @@ impl TopologyState {
 
     pub(super) fn clear(&mut self, seed: Addr) {
         self.slots.clear(seed);
+        self.is_inline = false;
+        self.seed = seed;
         self.query = TopologyRefreshState::None;
         self.tried = 0;
         self.rounds = 0;
@@ -119,7 +129,8 @@ impl TopologyState {
             TopologyRefreshState::None => self.due,
             TopologyRefreshState::Connecting
             | TopologyRefreshState::Sent(_)
-            | TopologyRefreshState::Backoff => self.deadline,
+            | TopologyRefreshState::Backoff
+            | TopologyRefreshState::Processing => self.deadline,
         }
     }
 }
@@ -155,6 +166,7 @@ impl Client {
         match topology.query {
             TopologyRefreshState::None => self.start_refresh(spec, ctx, None),
             TopologyRefreshState::Backoff => self.query_next_node(spec, ctx),
+            TopologyRefreshState::Processing => self.finish_refresh(spec, ctx),
             // The reply timed out. Closing the connection fails the query.
             TopologyRefreshState::Sent(slot) => self.close_after_timeout(spec, ctx, slot, None),
             TopologyRefreshState::Connecting => topology.deadline = Time::NEVER,
@@ -174,9 +186,10 @@ impl Client {
         };
         if topology.should_refresh(refresh, ctx) && topology.query == TopologyRefreshState::None {
             let target = match policy.ask {
-                RefreshTarget::Any => None,
-                RefreshTarget::Redirector => redirector,
+                RefreshTarget::Any | RefreshTarget::First | RefreshTarget::Seed => None,
+                RefreshTarget::Redirector | RefreshTarget::RedirectorOrSeed => redirector,
             };
+            topology.is_inline = target.is_some() && policy.ask == RefreshTarget::RedirectorOrSeed;
             self.start_refresh(spec, ctx, target);
         }
     }
@@ -199,11 +212,16 @@ impl Client {
         }
     }
 
-    /// Starts a refresh at `target`, or at a random known node.
+    /// Starts a refresh at `target`, or at the node that the policy prefers.
     fn start_refresh(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, target: Option<Addr>) {
-        let Some(topology) = &mut self.topology else {
+        let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
             return;
         };
+        let target = target.or(match policy.ask {
+            RefreshTarget::Any | RefreshTarget::Redirector => None,
+            RefreshTarget::First => Some(topology.slots.nth(0)),
+            RefreshTarget::Seed | RefreshTarget::RedirectorOrSeed => Some(topology.seed),
+        });
         topology.addr = target.unwrap_or_else(|| {
             let known = topology.slots.count();
             let drawn = match known {
@@ -221,6 +239,31 @@ impl Client {
         topology.rounds = 0;
         topology.began = Some(ctx.now);
         self.query_next_node(spec, ctx);
+        self.query_other_nodes(spec, ctx, policy.ask_others);
+    }
+
+    /// Queries up to `wanted` known nodes besides that of the latest refresh.
+    fn query_other_nodes(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, wanted: u32) {
+        let Some(topology) = self.topology.as_ref().filter(|_| wanted > 0) else {
+            return;
+        };
+        let (asked, slots) = (topology.addr, &topology.slots);
+        let known = (0..slots.count()).map(|place| slots.nth(place));
+        let mut others: Vec<Addr> = known.filter(|addr| *addr != asked).collect();
+        if others.len() > wanted as usize {
+            let first = draw_retry_target(ctx, others.len() as u32);
+            others.rotate_left(first as usize);
+            others.truncate(wanted as usize);
+        }
+        for addr in others {
+            let slot = self.query_connection(spec, ctx, addr);
+            let conn = self.conns.at(slot);
+            if conn.state == ConnState::Ready {
+                self.send_cluster_slots(ctx, slot);
+            } else {
+                conn.asks_also = true;
+            }
+        }
     }
 
     fn query_next_node(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
@@ -230,7 +273,11 @@ impl Client {
         topology.query = TopologyRefreshState::Connecting;
         topology.deadline = Time::NEVER;
         let addr = topology.addr;
-        let slot = self.query_connection(spec, ctx, addr);
+        let slot = if std::mem::take(&mut topology.is_inline) {
+            self.connection_to(spec, ctx, ConnectionPurpose::Shared, addr)
+        } else {
+            self.query_connection(spec, ctx, addr)
+        };
         let conn = self.conns.at(slot);
         if conn.state == ConnState::Ready {
             self.send_topology_query(spec, ctx, slot);
@@ -240,19 +287,20 @@ impl Client {
     }
 
     /// Sends `CLUSTER SLOTS` on a ready connection.
+    pub(super) fn send_cluster_slots(&mut self, ctx: &mut Context<'_>, slot: u32) {
+        self.discard_open_multi(ctx, slot);
+        let tag = InternalRequest::Topology.tag();
+        self.send(ctx, slot, tag, Command::ClusterSlots);
+    }
+
+    /// Sends the refresh's query on a ready connection, and starts its timeout.
     pub(super) fn send_topology_query(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         slot: u32,
     ) {
-        self.discard_open_multi(ctx, slot);
-        self.send(
-            ctx,
-            slot,
-            InternalRequest::Topology.tag(),
-            Command::ClusterSlots,
-        );
+        self.send_cluster_slots(ctx, slot);
         if let Some(topology) = &mut self.topology {
             topology.query = TopologyRefreshState::Sent(slot);
             let cluster = spec.policy.cluster.as_ref();
@@ -271,7 +319,7 @@ impl Client {
     ) {
         self.finish_query(spec, ctx, slot);
 
-        let Some(topology) = &mut self.topology else {
+        let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
             return;
         };
         if topology.query != TopologyRefreshState::Sent(slot) {
@@ -283,18 +331,32 @@ impl Client {
         };
         let first = !topology.slots.is_filled();
         topology.slots.fill(table, ctx.topologies);
-        topology.finish(spec, ctx.now, self.draining);
-        if first && spec.policy.warm_up {
-            self.warm_up(spec, ctx);
+        topology.query = TopologyRefreshState::Processing;
+        topology.deadline = ctx.now + policy.refresh_cost;
+        if first {
+            if spec.policy.warm_up {
+                self.warm_up(spec, ctx);
+            }
+            self.query_other_nodes(spec, ctx, policy.ask_at_start);
         }
-        self.dispatch_after_refresh(spec, ctx);
+        if policy.refresh_cost == Duration::ZERO {
+            self.finish_refresh(spec, ctx);
+        }
     }
 
-    /// Dispatches the batches that have waited for a refresh.
-    fn dispatch_after_refresh(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+    /// Ends a refresh, and dispatches the batches that have waited for it.
+    fn finish_refresh(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
+            return;
+        };
+        topology.finish(spec, ctx.now, self.draining);
         let mut left = self.batches.all();
         while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::SlotMap) {
-            self.dispatch(spec, ctx, batch);
+            let entry = self.batches.at(batch);
+            let has_failed = [entry.dial_failures, entry.resends, entry.error_retries] != [0; 3];
+            let anywhere = has_failed && policy.retry_at == RetryTarget::RefreshedAnyPrimary;
+            let detour = anywhere.then(|| self.random_primary(ctx)).flatten();
+            self.dispatch_to(spec, ctx, batch, detour);
         }
     }
 
@@ -331,8 +393,7 @@ impl Client {
         }
         if topology.slots.is_filled() || (self.draining && self.open == 0) {
             // Every node has failed: keep the old map.
-            topology.finish(spec, ctx.now, self.draining);
-            return self.dispatch_after_refresh(spec, ctx);
+            return self.finish_refresh(spec, ctx);
         }
         topology.tried = 0;
         let wait = (spec.policy.dial_backoff).wait(topology.rounds, "refresh-wait", ctx);

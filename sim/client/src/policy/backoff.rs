@@ -28,6 +28,14 @@ pub struct Backoff {
     /// A wait that is drawn longer than this is shortened to it; `null` for no limit.
     #[serde(default)]
     pub cap: Option<Duration>,
+    /// With `jitter`, the percentage by which a wait may be shorter or longer than its bound. It no
+    /// longer applies once the growth has passed `high`. More than 100 counts as 100.
+    #[serde(default)]
+    pub spread: u32,
+    /// The resolution of the library's timer. A wait is rounded up to a multiple of it; `null` for
+    /// exact waits.
+    #[serde(default)]
+    pub tick: Option<Duration>,
 }
 
 impl Backoff {
@@ -39,6 +47,8 @@ impl Backoff {
         factor: 1,
         jitter: None,
         cap: None,
+        spread: 0,
+        tick: None,
     };
 
     /// The bounce guard's backoff, with TiKV's numbers: min(500, 2·2^k) ms with jitter
@@ -48,8 +58,7 @@ impl Backoff {
         high: Duration::millis(500),
         base: Duration::millis(2),
         factor: 2,
-        jitter: None,
-        cap: None,
+        ..Backoff::NONE
     };
 
     /// Returns a backoff that always waits for `wait`.
@@ -58,9 +67,7 @@ impl Backoff {
             low: wait,
             high: wait,
             base: wait,
-            factor: 1,
-            jitter: None,
-            cap: None,
+            ..Backoff::NONE
         }
     }
 
@@ -76,12 +83,10 @@ impl Backoff {
     /// Returns a backoff with full jitter, whose bound doubles from `base` up to `high`.
     pub(crate) const fn exponential(base: Duration, high: Duration) -> Backoff {
         Backoff {
-            low: Duration::ZERO,
             high,
             base,
             factor: 2,
-            jitter: None,
-            cap: None,
+            ..Backoff::NONE
         }
     }
 
@@ -100,23 +105,31 @@ impl Backoff {
         if self.high <= self.low {
             return self.low;
         }
-        let grown = self.base.times(match self.factor {
+        self.low.max(self.high.min(self.growth(k)))
+    }
+
+    /// Returns `base` as it has grown by attempt `k`.
+    #[inline]
+    fn growth(&self, k: u32) -> Duration {
+        self.base.times(match self.factor {
             0 => u64::from(k) + 1,
             factor => u64::from(factor).saturating_pow(k),
-        });
-        self.low.max(self.high.min(grown))
+        })
     }
 
     /// Returns the shortest and the longest wait before attempt `k`.
     #[inline]
     pub fn bounds(&self, k: u32) -> (Duration, Duration) {
         let (shortest, longest) = self.draw_range(k);
-        (self.apply_cap(shortest), self.apply_cap(longest))
+        (self.adjust(shortest), self.adjust(longest))
     }
 
+    /// Applies `cap` and `tick` to a drawn wait.
     #[inline]
-    fn apply_cap(&self, wait: Duration) -> Duration {
-        self.cap.map_or(wait, |cap| wait.min(cap))
+    fn adjust(&self, wait: Duration) -> Duration {
+        let wait = self.cap.map_or(wait, |cap| wait.min(cap));
+        let rounded = (self.tick).and_then(|tick| wait.0.checked_next_multiple_of(tick.0));
+        rounded.map_or(wait, Duration)
     }
 
     /// Returns the range from which the wait before attempt `k` is drawn.
@@ -125,7 +138,13 @@ impl Backoff {
         let grown = self.bound(k);
         match self.jitter {
             None => (self.low, grown),
-            Some(jitter) => (grown, grown + jitter),
+            Some(jitter) if self.spread == 0 || self.growth(k) > self.high => {
+                (grown, grown + jitter)
+            }
+            Some(jitter) => {
+                let spread = Duration(grown.0 / 100 * u64::from(self.spread.min(100)));
+                (Duration(grown.0 - spread.0), grown + spread + jitter)
+            }
         }
     }
 
@@ -135,9 +154,9 @@ impl Backoff {
     pub fn wait(&self, k: u32, topic: &'static str, ctx: &mut Context<'_>) -> Duration {
         let (shortest, longest) = self.draw_range(k);
         if shortest == longest {
-            return self.apply_cap(shortest);
+            return self.adjust(shortest);
         }
-        self.apply_cap((ctx.chooser).between(ctx.policy_stream, topic, shortest, longest))
+        self.adjust((ctx.chooser).between(ctx.policy_stream, topic, shortest, longest))
     }
 }
 

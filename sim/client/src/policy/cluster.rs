@@ -48,6 +48,35 @@ pub struct ClusterPolicy {
     /// The node at which a command is retried after a connection failure or an error reply.
     #[serde(default)]
     pub retry_at: RetryTarget,
+    /// The number of other known nodes that each refresh queries at the same time. Their replies
+    /// are not used.
+    #[serde(default)]
+    pub ask_others: u32,
+    /// The number of other nodes that are queried once, when the first slot map has arrived.
+    #[serde(default)]
+    pub ask_at_start: u32,
+    /// The time that the library takes to process a slot map. It delays the commands that wait for
+    /// the refresh.
+    #[serde(default)]
+    pub refresh_cost: Duration,
+    /// The handling of `SUBSCRIBE` and `SSUBSCRIBE`.
+    #[serde(default)]
+    pub subscriptions: SubscriptionHandling,
+}
+
+/// A cluster client's handling of subscriptions.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum SubscriptionHandling {
+    /// Handles the reply like that of any command, and notices when a node ends a subscription.
+    #[default]
+    Checked,
+    /// Subscribes at the owner according to its slot map, and ignores a redirect, an error and the
+    /// end of the subscription. Only a lost connection makes it subscribe again.
+    Unchecked,
+    /// Like `unchecked`, but a subscription to a shard channel is renewed at a random known node.
+    UncheckedAnyNode,
 }
 
 /// The node at which a cluster client retries a command.
@@ -65,6 +94,10 @@ pub enum RetryTarget {
     AnyPrimary,
     /// Like `any-primary`, but a random known node other than the one that failed.
     OtherNode,
+    /// Like `any-primary`, after the command has waited for a refresh as in `refreshed-owner`.
+    RefreshedAnyPrimary,
+    /// The node that failed, whatever the slot map says. Subscriptions go to the owner.
+    SameNode,
 }
 
 /// An event that suggests the cluster's topology has changed.
@@ -110,7 +143,7 @@ pub enum InitialTargetNode {
     PresentNode,
 }
 
-/// The rule by which an event refreshes the slot map. A refresh queries one node at a time.
+/// The rule by which an event refreshes the slot map.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 #[serde(rename = "Refresh")]
@@ -139,6 +172,12 @@ pub enum RefreshTarget {
     Any,
     /// The node that sent the redirect, if any; otherwise like `any`.
     Redirector,
+    /// The known node that comes first in the scenario, then the others in turn.
+    First,
+    /// The node that the client started at, then the others in turn.
+    Seed,
+    /// The node that sent the redirect, over the connection for commands; otherwise like `seed`.
+    RedirectorOrSeed,
 }
 
 /// The response to a `MOVED` that points to the node that sent it.

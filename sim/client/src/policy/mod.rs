@@ -13,10 +13,10 @@ pub use self::backoff::Backoff;
 pub(crate) use self::cluster::default_triggers;
 pub use self::cluster::{
     ClusterPolicy, InitialTargetNode, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger,
-    RetryTarget, SelfRedirectAction,
+    RetryTarget, SelfRedirectAction, SubscriptionHandling,
 };
 pub use self::keepalive::KeepalivePolicy;
-pub use self::retry::{DialSchedule, RetriedCommands, RetryBudget};
+pub use self::retry::{DialBreaker, DialRound, DialSchedule, RetriedCommands, RetryBudget};
 pub use self::sentinel::{DiscoveryMethod, SentinelOrder, SentinelPolicy};
 use rebound_engine::{Duration, Time};
 
@@ -74,6 +74,10 @@ pub struct Policy {
     /// it tells the application that the subscription has ended.
     #[serde(default)]
     pub resubscribe: bool,
+    /// The interval at which a subscriber dials, without limit; `null` if it follows the rules for
+    /// other commands.
+    #[serde(default)]
+    pub subscriber_redial: Option<Duration>,
     /// If true, the library connects to every node at the start.
     #[serde(default)]
     pub warm_up: bool,
@@ -88,6 +92,12 @@ pub struct Policy {
     /// The owner of `dial_backoff`: each command, or each node.
     #[serde(default)]
     pub dial_schedule: DialSchedule,
+    /// Connection attempts that are made in a series; `null` if `dial_backoff` follows each one.
+    #[serde(default)]
+    pub dial_round: Option<DialRound>,
+    /// A circuit breaker for connection attempts; `null` for none.
+    #[serde(default)]
+    pub dial_breaker: Option<DialBreaker>,
     /// If false, the library does not watch idle connections, so the next command on a closed one
     /// is interrupted.
     #[serde(default = "yes")]
@@ -153,6 +163,11 @@ impl Policy {
     /// saturates to [`Time::NEVER`].
     pub(crate) fn reply_timeout(&self) -> Duration {
         self.command_timeout.unwrap_or(Duration(u64::MAX))
+    }
+
+    /// Returns the number of connection attempts in a round, which is at least one.
+    pub(crate) fn dials_per_round(&self) -> u32 {
+        self.dial_round.map_or(1, |round| round.dials)
     }
 
     /// Returns the time at which a command issued at `issued_at` fails if it is still unsent.

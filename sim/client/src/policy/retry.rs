@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use rebound_engine::Duration;
+
 /// The commands that a library retries after a connection failure or an error reply. Redirects and
 /// rediscovery apply to all commands.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -28,6 +30,34 @@ pub struct RetryBudget {
     /// If true, following a redirect counts as a retry.
     #[serde(default)]
     pub counts_redirects: bool,
+}
+
+/// A series of connection attempts that a library makes before it backs off. `dial_backoff` and a
+/// refresh by `cluster.retry_at` follow only the last attempt of a round. `dial_attempts` still
+/// counts single attempts.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(transform = super::all_fields_optional)]
+#[non_exhaustive]
+pub struct DialRound {
+    /// The number of attempts. Under a `retry_budget`, a lost connection counts as one.
+    pub dials: u32,
+    /// The wait between two attempts of a round.
+    #[serde(default)]
+    pub pause: Duration,
+}
+
+/// A circuit breaker for each node's connection attempts. While it is open, a command's round of
+/// attempts fails at once, and the library probes the node in the background until it can connect.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(transform = super::all_fields_optional)]
+#[non_exhaustive]
+pub struct DialBreaker {
+    /// The number of failed rounds, since the last successful probe, that opens the breaker.
+    pub after: u32,
+    /// The interval between probes.
+    pub probe_every: Duration,
 }
 
 /// The owner of the backoff between connection attempts.

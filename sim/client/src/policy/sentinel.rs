@@ -30,6 +30,13 @@ pub struct SentinelPolicy {
     /// The delay from `+switch-master` until it queries for the new primary and abandons the old
     /// one; `null` for a library that does not subscribe to events.
     pub on_switch: Option<Duration>,
+    /// If true, commands that wait for a connection to the old primary fail when it is abandoned.
+    /// Otherwise they are sent to the new one.
+    #[serde(default)]
+    pub fails_waiting: bool,
+    /// If true, each answer is followed by a short connection to every node.
+    #[serde(default)]
+    pub checks_nodes: bool,
 }
 
 /// The query for the primary's address.

@@ -1,18 +1,12 @@
-//! Presets of cluster clients. A parameter that the sources do not give has the value of
-//! [`neutral`].
+//! Presets of cluster clients, with their citations.
 
 use super::ClientLibraryPreset;
-use super::neutral::{retries, retries_and_redirects, retry, warm};
-use super::redirecting::{self, SLOW_BACKOFF, VALKEY_GO_RETRY};
-use super::standalone::{self, FRED_WAIT};
-use crate::policy::default_triggers;
-use crate::policy::{
-    Backoff, ClusterPolicy, DialSchedule, ErrorAction, InitialTargetNode, KeepalivePolicy,
-    PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction, RedirectConnection,
-    RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger, RetryTarget, SelfRedirectAction,
-    TimeoutAction,
+use super::cluster_policies::{
+    cli, fred, glide, ioredis, jedis, lettuce, lettuce_6, libvalkey, neutral, node_redis_cluster,
+    redis_py, redis_rs, redis_rs_async, redisson, stackexchange, valkey_go, valkey_py,
+    valkey_swift,
 };
-use rebound_engine::Duration;
+use super::standalone;
 
 pub(super) const WARM_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "warm-cluster",
@@ -45,6 +39,14 @@ pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "valkey.go:512-513: command_timeout",
         "pipe.go:1375-1404: on_timeout notices_close",
         "valkey.go:509-510: keepalive",
+        "mux.go:157-196: unsent_timeout warm_up",
+        "pipe.go:194: readonly",
+        "cluster.go:612-662: redirect_deadline redirect_delay",
+        "cluster.go:811-885: follow_pipelines follow_transactions",
+        "cluster.go:1419-1442: resubscribe",
+        "cluster.go:361-403: cluster.ask cluster.ask_others",
+        "cluster.go:108: cluster.every",
+        "cluster.go:530-553: cluster.send_to cluster.read_from",
     ],
     build: valkey_go,
 };
@@ -65,9 +67,19 @@ pub(super) const JEDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "ClusterCommandExecutor.java:97-158: cluster.moved_corrects cluster.on_moved",
         "ClusterCommandExecutor.java:97-158: cluster.on_ask cluster.on_tryagain",
         "ClusterCommandExecutor.java:97-158: cluster.on_clusterdown",
-        "ClusterCommandExecutor.java:178-217: dial_backoff cluster.on_trouble cluster.retry_at",
-        "JedisClusterInfoCache.java:192-237: cluster.ask",
+        "ClusterCommandExecutor.java:178-217: dial_backoff dial_round cluster.on_trouble",
+        "ClusterCommandExecutor.java:178-217: cluster.retry_at",
+        "JedisClusterInfoCache.java:192-237: cluster.ask ask_over",
         "JedisCluster.java:37-42: dial_timeout command_timeout",
+        "Connection.java:599: readonly",
+        "JedisPubSubBase.java:106-115: resubscribe",
+        "ConnectionPoolConfig.java:8-15: warm_up",
+        "Connection.java:477-488: on_timeout linger",
+        "MultiNodePipelineBase.java:95-153: follow_pipelines",
+        "JedisCluster.java:465, which has no transactions: follow_transactions",
+        "ClusterCommandExecutor.java:97-158: unsent_timeout cluster.own_address cluster.send_to",
+        "ClusterCommandExecutor.java:97-158: cluster.read_from",
+        "JedisClusterInfoCache.java:111: cluster.every",
     ],
     build: jedis,
 };
@@ -94,6 +106,18 @@ pub(super) const LETTUCE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "ClusterCommand.java:33-50: redirect redirect_delay cluster.on_tryagain",
         "ClusterCommand.java:33-50: cluster.on_clusterdown",
         "SocketOptions.java:43, 327-331: keepalive",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
+        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
+        "RedisClusterClient.java:87, which has no transactions: follow_transactions",
+        "ClusterDistributionChannelWriter.java (doWrite): follow_pipelines redirect_deadline",
+        "ClusterDistributionChannelWriter.java (doWrite): cluster.moved_corrects",
+        "ClusterDistributionChannelWriter.java (doWrite): cluster.own_address linger",
+        "PooledClusterConnectionProvider.java (getWriteConnection): cluster.send_to warm_up",
+        "PooledClusterConnectionProvider.java:151: cluster.read_from readonly",
+        "PooledClusterConnectionProvider.java (isStale): cluster.retry_at",
+        "DefaultClusterTopologyRefresh.java (loadViews): ask_over cluster.ask cluster.ask_others",
+        "DefaultClusterTopologyRefresh.java (loadViews): cluster.ask_at_start",
+        "StatefulRedisClusterPubSubConnectionImpl.java:124-128: resubscribe",
     ],
     build: lettuce,
 };
@@ -118,33 +142,20 @@ pub(super) const LETTUCE_6_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "ClusterTopologyRefreshOptions.java:40-53: cluster.on_trouble cluster.every",
         "RedisURI.java:223: command_timeout unsent_timeout",
         "ClientOptions.java:93: on_timeout",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
+        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
+        "RedisClusterClient.java:87, which has no transactions: follow_transactions",
+        "ClusterDistributionChannelWriter.java (doWrite): follow_pipelines redirect_deadline",
+        "ClusterDistributionChannelWriter.java (doWrite): cluster.moved_corrects",
+        "ClusterDistributionChannelWriter.java (doWrite): cluster.own_address linger",
+        "PooledClusterConnectionProvider.java (getWriteConnection): cluster.send_to warm_up",
+        "PooledClusterConnectionProvider.java:151: cluster.read_from readonly",
+        "PooledClusterConnectionProvider.java (isStale): cluster.retry_at",
+        "DefaultClusterTopologyRefresh.java (loadViews): ask_over cluster.ask cluster.ask_others",
+        "DefaultClusterTopologyRefresh.java (loadViews): cluster.ask_at_start",
+        "StatefulRedisClusterPubSubConnectionImpl.java:124-128: resubscribe",
     ],
     build: lettuce_6,
-};
-
-pub(super) const GO_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
-    name: "go-redis-cluster",
-    aliases: &[],
-    id: "C4",
-    represents: "go-redis' ClusterClient: three redirects; they refresh its slot map at most \
-                 every 200 ms, and a dead node does not, so it may be 60 s old",
-    source: "redis/go-redis v9.22.0",
-    release: Some("go-redis 9.22.0"),
-    read: &[
-        "osscluster.go:213-217: max_redirects timeout_resends",
-        "osscluster.go:224-232: dial_timeout dial_attempts dial_backoff",
-        "osscluster.go:249-254: command_timeout",
-        "osscluster.go:265-276: resend_delay",
-        "osscluster.go:290-291: cluster.every",
-        "osscluster.go:1293-1392: redirect redirect_delay on_readonly on_transient on_loading",
-        "osscluster.go:1293-1392: on_masterdown on_noreplicas cluster.moved_corrects",
-        "osscluster.go:1293-1392: cluster.on_moved cluster.on_ask cluster.on_trouble",
-        "osscluster.go:1293-1392: cluster.trouble cluster.on_tryagain cluster.on_clusterdown",
-        "osscluster.go:1573: cluster.ask",
-        "error.go:209: cluster.own_address",
-        "options.go:608-613: keepalive",
-    ],
-    build: go_redis,
 };
 
 pub(super) const REDIS_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -168,6 +179,16 @@ pub(super) const REDIS_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "redis/cluster.py:3561-3600, 4497: cluster.moved_promotes",
         "redis/cluster.py:3944-3974: ask_over",
         "redis/_defaults.py:12-33: keepalive",
+        "redis/connection.py:4371-4449: unsent_timeout warm_up notices_close",
+        "redis/connection.py:1778: on_timeout",
+        "redis/client.py:1391-1420: resubscribe",
+        "redis/cluster.py:7210: follow_pipelines",
+        "redis/cluster.py:7555-7560: follow_transactions",
+        "redis/cluster.py:3056-3157: on_noreplicas linger redirect_deadline cluster.own_address",
+        "redis/cluster.py:3056-3157: cluster.send_to",
+        "redis/cluster.py:1291, 1713: readonly cluster.read_from",
+        "redis/cluster.py:4203, 4326: cluster.ask",
+        "redis/cluster.py:4088, which has no timer: cluster.every",
     ],
     build: redis_py,
 };
@@ -189,6 +210,16 @@ pub(super) const VALKEY_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "valkey/client.py:178: command_timeout",
         "valkey/cluster.py:1387-1415, 1609: cluster.moved_promotes",
         "valkey/cluster.py:1508-1556: ask_over",
+        "valkey/client.py (_disconnect_raise_connect): resubscribe",
+        "valkey/client.py:179: dial_timeout",
+        "valkey/connection.py:1131-1165: notices_close unsent_timeout warm_up",
+        "valkey/cluster.py:794, which has no transactions: follow_transactions",
+        "valkey/cluster.py:2251: follow_pipelines",
+        "valkey/cluster.py:1134-1225: on_noreplicas on_transient redirect_deadline linger",
+        "valkey/cluster.py:1134-1225: cluster.own_address cluster.send_to cluster.every",
+        "valkey/cluster.py:504, 684: readonly cluster.read_from",
+        "valkey/cluster.py:1527-1661: cluster.ask",
+        "measured (reports/presets.md): cluster.refresh_cost",
     ],
     build: valkey_py,
 };
@@ -198,7 +229,8 @@ pub(super) const IOREDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "C6",
     represents: "ioredis' Cluster: sixteen redirects and retries in all; MOVED corrects the \
-                 slot and refreshes the slot map, and a failed command goes to a random primary",
+                 slot and refreshes the slot map, and so does a failed command before it goes to a \
+                 random primary",
     source: "redis/ioredis 6.2.0",
     release: Some("ioredis 6.2.0"),
     read: &[
@@ -217,6 +249,13 @@ pub(super) const IOREDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "built/cluster/index.js (handleError): on_noreplicas",
         "built/cluster/index.js (getInfoFromNode): ask_over",
         "built/redis/RedisOptions.js:17: keepalive",
+        "built/Pipeline.js (fillResult): follow_pipelines follow_transactions",
+        "built/cluster/ConnectionPool.js: linger notices_close readonly unsent_timeout warm_up",
+        "built/cluster/index.js (handleError): redirect_deadline",
+        "built/cluster/index.js (sendCommand): cluster.send_to",
+        "built/cluster/index.js (refreshSlotsCache): cluster.ask",
+        "built/cluster/ClusterSubscriber.js (selectSubscriber): resubscribe",
+        "measured (reports/presets.md): cluster.refresh_cost",
     ],
     build: || ioredis(standalone::ioredis()),
 };
@@ -241,6 +280,13 @@ pub(super) const IOVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "built/cluster/index.js (handleError): on_readonly on_transient on_loading on_masterdown",
         "built/cluster/index.js (handleError): on_noreplicas",
         "built/cluster/index.js (getInfoFromNode): ask_over",
+        "built/Pipeline.js (fillResult): follow_pipelines follow_transactions",
+        "built/cluster/ConnectionPool.js: linger notices_close readonly unsent_timeout warm_up",
+        "built/cluster/index.js (handleError): redirect_deadline",
+        "built/cluster/index.js (sendCommand): cluster.send_to",
+        "built/cluster/index.js (refreshSlotsCache): cluster.ask",
+        "built/cluster/ClusterSubscriber.js (selectSubscriber): resubscribe",
+        "measured (reports/presets.md): cluster.refresh_cost",
     ],
     build: || ioredis(standalone::iovalkey()),
     ..IOREDIS_CLUSTER
@@ -267,6 +313,14 @@ pub(super) const GLIDE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "cluster_topology.rs:33-36: cluster.on_moved cluster.on_trouble",
         "cluster_async/mod.rs (update_upon_moved_error): cluster.moved_promotes",
         "cluster_async/mod.rs:4438: warm_up ask_over",
+        "cluster_async/mod.rs:1402-1490: cluster.on_ask linger",
+        "types.rs:1125-1150: on_transient on_loading on_masterdown on_noreplicas",
+        "cluster_async/mod.rs:2598: notices_close",
+        "cluster_async/mod.rs:2677, 4405-4440: cluster.ask cluster.ask_others",
+        "cluster_async/mod.rs:3083-3125, 3192: follow_transactions follow_pipelines",
+        "cluster_async/mod.rs:3083-3125, 3192: cluster.send_to",
+        "cluster_async/connections_logic.rs:358-365: readonly cluster.read_from",
+        "glide-core/src/pubsub/synchronizer.rs: resubscribe",
     ],
     build: glide,
 };
@@ -288,6 +342,9 @@ pub(super) const VALKEY_CLI_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "valkey-cli.c (cliReadReply): cluster.on_clusterdown command_timeout",
         "valkey-cli.c:3053-3075: dial_attempts notices_close",
         "valkey-cli.c:75, 1663: keepalive",
+        "valkey-cli.c:1617-1656: dial_timeout readonly resubscribe warm_up linger",
+        "valkey-cli.c:3053-3080: follow_pipelines redirect_deadline unsent_timeout",
+        "valkey-cli.c:3053-3080: cluster.own_address",
     ],
     build: cli,
 };
@@ -313,6 +370,12 @@ pub(super) const REDIS_RS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "cluster_handling/sync_connection/mod.rs:889-1025: cluster.on_trouble cluster.trouble",
         "cluster_handling/sync_connection/mod.rs:889-1025: cluster.every",
         "cluster_handling/sync_connection/mod.rs:512-544: warm_up",
+        "cluster_handling/sync_connection/mod.rs:889-1025: follow_transactions redirect_deadline",
+        "cluster_handling/sync_connection/mod.rs:889-1025: notices_close unsent_timeout linger",
+        "cluster_handling/sync_connection/mod.rs:889-1025: cluster.own_address cluster.send_to",
+        "cluster_handling/sync_connection/mod.rs:889-1025: resubscribe",
+        "cluster_handling/sync_connection/mod.rs:1029-1056: follow_pipelines",
+        "cluster_handling/sync_connection/mod.rs:547-585: cluster.ask readonly cluster.read_from",
     ],
     build: redis_rs,
 };
@@ -335,6 +398,15 @@ pub(super) const REDIS_RS_ASYNC_CLUSTER: ClientLibraryPreset = ClientLibraryPres
         "cluster_handling/async_connection/request.rs:165-305: cluster.moved_corrects",
         "cluster_handling/async_connection/request.rs:165-305: cluster.on_moved cluster.on_ask",
         "cluster_handling/async_connection/request.rs:165-305: cluster.on_trouble cluster.trouble",
+        "cluster_handling/async_connection/request.rs:165-305: follow_transactions",
+        "cluster_handling/async_connection/request.rs:165-305: follow_pipelines redirect_deadline",
+        "cluster_handling/async_connection/request.rs:165-305: unsent_timeout linger",
+        "cluster_handling/async_connection/request.rs:165-305: cluster.own_address",
+        "cluster_handling/async_connection/request.rs:165-305: cluster.send_to",
+        "cluster_handling/async_connection/mod.rs:999-1118: cluster.ask warm_up",
+        "cluster_handling/async_connection/mod.rs:1120-1139: resubscribe",
+        "cluster_handling/async_connection/mod.rs:1903-1914: readonly cluster.read_from",
+        "no timer in cluster_handling/async_connection/mod.rs: cluster.every",
     ],
     build: redis_rs_async,
 };
@@ -364,6 +436,14 @@ pub(super) const NODE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "dist/lib/cluster/cluster-slots.js:739-749: cluster.trouble",
         "dist/lib/cluster/cluster-reconnection-tracker.js:20: cluster.on_trouble",
         "dist/lib/client/socket.js:124-125: keepalive",
+        "dist/lib/client/socket.js:333-365: notices_close",
+        "dist/lib/cluster/index.js:496-515: follow_pipelines follow_transactions",
+        "dist/lib/cluster/index.js:401-475: redirect_deadline cluster.own_address cluster.send_to",
+        "dist/lib/cluster/index.js:401-475: linger",
+        "dist/lib/cluster/cluster-slots.js:192-203, which connects to primaries: warm_up readonly",
+        "dist/lib/cluster/cluster-slots.js:192-203, which connects to primaries: cluster.read_from",
+        "dist/lib/client/pub-sub.js:343: resubscribe",
+        "no timer in dist/lib/cluster: cluster.every",
     ],
     build: node_redis_cluster,
 };
@@ -385,6 +465,15 @@ pub(super) const REDISSON_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "RedisExecutor.java:599-618: cluster.moved_corrects cluster.on_moved cluster.on_ask",
         "RedisExecutor.java:635-647: on_readonly on_loading on_masterdown on_noreplicas",
         "RedisExecutor.java:635-647: cluster.on_tryagain cluster.on_clusterdown",
+        "ConnectionWatchdog.java:67: notices_close",
+        "RedisExecutor.java:467-483, which keeps the connection but resends: on_timeout",
+        "CommandDecoder.java:384-443: on_transient",
+        "RedisExecutor.java:330-375: unsent_timeout",
+        "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",
+        "RedisExecutor.java:599-671: cluster.own_address cluster.send_to linger",
+        "ConnectionWatchdog.java:171-198: resubscribe",
+        "BaseMasterSlaveServersConfig.java:39, 54: warm_up",
+        "ClusterConnectionManager.java:453-496: cluster.ask cluster.on_trouble",
     ],
     build: redisson,
 };
@@ -407,6 +496,17 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibrar
         "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "DefaultOptionsProvider.cs:216: cluster.every",
         "PhysicalConnection.cs:837: on_timeout",
+        "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
+        "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
+        "ConnectionMultiplexer.cs (ActivateAllServers): warm_up",
+        "ExponentialRetry.cs (ShouldRetry): dial_attempts",
+        "ResultProcessor.cs (SetResult): on_noreplicas on_readonly on_transient",
+        "ServerEndPoint.cs:778: resubscribe",
+        "RedisTransaction.cs:211-213, 360: follow_transactions",
+        "ServerSelectionStrategy.cs:211-260: follow_pipelines redirect_deadline cluster.read_from",
+        "ServerSelectionStrategy.cs:211-260: cluster.send_to",
+        "ResultProcessor.cs:313-385: cluster.on_tryagain cluster.on_clusterdown linger",
+        "ConnectionMultiplexer.cs:1623-1630: cluster.ask",
     ],
     build: stackexchange,
 };
@@ -431,6 +531,19 @@ pub(super) const FRED_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "src/router/responses.rs:282-293: cluster.on_tryagain",
         "src/router/clustered.rs:405-480, 527-535: ask_over",
         "src/router/utils.rs:383-408: resend_delay cluster.on_trouble cluster.retry_at",
+        "src/router/commands.rs (read_or_write): notices_close",
+        "src/types/config.rs:535-538: unsent_timeout",
+        "src/router/replicas.rs:277: readonly",
+        "src/clients/pubsub.rs:342, which the application must call: resubscribe",
+        "src/types/config.rs:124-133: dial_attempts",
+        "src/types/config.rs:387-390: cluster.ask",
+        "src/router/transactions.rs:116-214: follow_transactions",
+        "src/router/commands.rs:287-315: follow_pipelines redirect_deadline",
+        "src/router/commands.rs:287-315: cluster.moved_corrects cluster.own_address",
+        "src/router/commands.rs:287-315: cluster.send_to",
+        "src/router/clustered.rs:518-592, which connects to primaries: warm_up linger",
+        "src/router/clustered.rs:518-592, which connects to primaries: cluster.read_from",
+        "no periodic refresh in src/router: cluster.every",
     ],
     build: fred,
 };
@@ -454,6 +567,12 @@ pub(super) const LIBVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "src/cluster.c:1982-2013: on_readonly on_transient on_loading on_masterdown",
         "src/cluster.c:1982-2013: on_noreplicas cluster.on_ask cluster.on_tryagain",
         "src/cluster.c:1982-2013: cluster.on_clusterdown",
+        "src/cluster.c:1218-1219: dial_timeout",
+        "src/cluster.c:2470-2517: follow_pipelines",
+        "no MULTI, SUBSCRIBE or READONLY in src/cluster.c: follow_transactions resubscribe",
+        "no MULTI, SUBSCRIBE or READONLY in src/cluster.c: readonly",
+        "src/cluster.c:1876-2017: redirect_deadline unsent_timeout warm_up linger cluster.every",
+        "src/cluster.c:1876-2017: cluster.own_address cluster.read_from cluster.send_to",
     ],
     build: libvalkey,
 };
@@ -477,436 +596,19 @@ pub(super) const VALKEY_SWIFT_CLUSTER: ClientLibraryPreset = ClientLibraryPreset
         "ValkeyClientConfiguration.swift:320: command_timeout",
         "HashSlotShardMap.swift:144: cluster.moved_corrects cluster.on_moved cluster.on_ask",
         "HashSlotShardMap.swift:155-156: cluster.moved_promotes",
+        "ValkeyConnection.swift:1031, with the default of SwiftNIO: dial_timeout",
+        "ValkeyChannelHandler.swift:81-95: on_timeout",
+        "ValkeyChannelHandler.swift:303: readonly",
+        "ValkeyChannelHandler.swift:358: notices_close",
+        "ValkeyClientConfiguration.swift:181: warm_up",
+        "ValkeyClusterClient.swift:163-201: redirect_deadline cluster.own_address cluster.send_to",
+        "ValkeyClusterClient.swift:163-201: linger",
+        "ValkeyClusterClient.swift:380-429: follow_transactions",
+        "ValkeyClusterClient.swift:452-505: follow_pipelines",
+        "ValkeyClusterClient.swift:1138-1160: cluster.ask cluster.ask_others",
+        "ValkeyClientConfiguration.swift:324: cluster.read_from",
+        "ValkeyClusterClient+subscribe.swift:73-82: resubscribe",
+        "ValkeyClusterClientStateMachine.swift:462, 704: cluster.on_trouble",
     ],
     build: valkey_swift,
 };
-
-/// The simplest client that follows `MOVED` and `ASK`: immediately, without limit, over open
-/// connections. It corrects the slot and refreshes the slot map.
-fn neutral() -> Policy {
-    Policy {
-        capa: false,
-        scope: RedirectScope::Command,
-        warm_up: false,
-        cluster: Some(ClusterPolicy {
-            send_to: InitialTargetNode::Owner,
-            moved_corrects: true,
-            moved_promotes: false,
-            on_moved: RefreshPolicy::AtOnce,
-            on_ask: RefreshPolicy::Never,
-            on_trouble: RefreshPolicy::AtOnce,
-            trouble: default_triggers(),
-            every: None,
-            ask: RefreshTarget::Any,
-            ask_timeout: None,
-            own_address: SelfRedirectAction::Resend,
-            read_from: ReadFrom::Primary,
-            on_tryagain: retry(100, Backoff::constant(Duration::millis(50))),
-            on_clusterdown: retry(100, Backoff::constant(Duration::millis(100))),
-            retry_at: RetryTarget::Owner,
-        }),
-        ..warm()
-    }
-}
-
-/// Returns a library's standalone policy, which supplies its timeouts and its handling of
-/// connections, as a cluster client that differs from [`neutral`] by `change`.
-fn in_cluster(alone: Policy, change: impl FnOnce(&mut ClusterPolicy)) -> Policy {
-    Policy {
-        capa: false,
-        redirect: RedirectAction::Follow,
-        scope: RedirectScope::Command,
-        reach: RedirectConnection::Warm,
-        batch: PipelineRetry::Each,
-        cluster: neutral_with(change).cluster,
-        ..alone
-    }
-}
-
-/// Returns [`neutral`] with its cluster policy changed.
-fn neutral_with(change: impl FnOnce(&mut ClusterPolicy)) -> Policy {
-    with_cluster(neutral(), change)
-}
-
-/// Returns `policy` with its cluster policy changed.
-fn with_cluster(mut policy: Policy, change: impl FnOnce(&mut ClusterPolicy)) -> Policy {
-    if let Some(cluster) = &mut policy.cluster {
-        change(cluster);
-    }
-    policy
-}
-
-/// On `MOVED` the library updates the slot map only where it had no connection; otherwise it relies
-/// on its lazy refresh. It queries up to four nodes at once and takes the first answer; the model
-/// queries one.
-fn valkey_go() -> Policy {
-    let lazily = RefreshPolicy::Within(Duration::secs(1));
-    in_cluster(redirecting::valkey_go(), |cluster| {
-        cluster.moved_corrects = false;
-        cluster.on_moved = lazily;
-        cluster.on_ask = lazily;
-        cluster.on_trouble = lazily;
-        cluster
-            .trouble
-            .extend([RefreshTrigger::Tryagain, RefreshTrigger::Loading]);
-        cluster.own_address = SelfRedirectAction::Reconnect;
-        cluster.on_tryagain = VALKEY_GO_RETRY;
-        cluster.on_clusterdown = VALKEY_GO_RETRY;
-    })
-}
-
-/// The library waits and then refreshes its slot map after every second failed connection; the
-/// model does both after each, with shorter waits. A thread that receives `MOVED` waits for the new
-/// slot map before it follows; the model does not.
-fn jedis() -> Policy {
-    let deadline = Duration::secs(10);
-    Policy {
-        follow_transactions: false,
-        follow_pipelines: false,
-        max_redirects: Some(4),
-        redirect_deadline: Some(deadline),
-        // U[0, time left / attempts left²]; the first failure's wait, doubled from there.
-        dial_backoff: Backoff::exponential(Duration(deadline.as_nanos() / 16), deadline),
-        dial_attempts: Some(5),
-        timeout_resends: Some(4),
-        retry_budget: retries_and_redirects(4),
-        ..in_cluster(standalone::jedis(), |cluster| {
-            cluster.moved_corrects = false;
-            cluster.on_trouble = RefreshPolicy::Never;
-            cluster.retry_at = RetryTarget::RefreshedOwner;
-            cluster.ask = RefreshTarget::Redirector;
-            cluster.on_tryagain = ErrorAction::Surface;
-            cluster.on_clusterdown = ErrorAction::Surface;
-        })
-    }
-}
-
-/// The library's refresh triggers, all enabled since 7.0, share one rate limit of 5 s; in the model
-/// each counts from the last refresh. The library refreshes after five failed reconnects, the model
-/// after one.
-fn lettuce() -> Policy {
-    let rarely = RefreshPolicy::AtMostEvery(Duration::secs(5));
-    Policy {
-        keepalive: standalone::lettuce().keepalive,
-        ..with_cluster(lettuce_6(), |cluster| {
-            cluster.on_moved = rarely;
-            cluster.on_ask = rarely;
-            cluster.on_trouble = rarely;
-            cluster.trouble = vec![RefreshTrigger::Unreachable];
-        })
-    }
-}
-
-/// Adaptive and periodic refresh are both off by default, so the slot map never changes.
-fn lettuce_6() -> Policy {
-    Policy {
-        keepalive: None,
-        max_redirects: Some(5),
-        ..in_cluster(standalone::lettuce(), |cluster| {
-            cluster.moved_corrects = false;
-            cluster.on_moved = RefreshPolicy::Never;
-            cluster.on_trouble = RefreshPolicy::Never;
-            cluster.on_tryagain = ErrorAction::Surface;
-            cluster.on_clusterdown = ErrorAction::Surface;
-        })
-    }
-}
-
-/// Redirects and errors share the library's three retries; the model counts them separately. The
-/// library refreshes a slot map that is used when older than 60 s; the model refreshes every 60 s.
-fn go_redis() -> Policy {
-    let alone = standalone::go_redis();
-    let again = retry(3, alone.resend_delay);
-    let lazily = RefreshPolicy::AtMostEvery(Duration::millis(200));
-    Policy {
-        max_redirects: Some(3),
-        ..in_cluster(alone, |cluster| {
-            cluster.moved_corrects = false;
-            cluster.on_moved = lazily;
-            cluster.on_ask = lazily;
-            cluster.on_trouble = lazily;
-            cluster.trouble = vec![RefreshTrigger::Readonly];
-            cluster.every = Some(Duration::secs(60));
-            cluster.own_address = SelfRedirectAction::Reconnect;
-            cluster.on_tryagain = again;
-            cluster.on_clusterdown = again;
-        })
-    }
-}
-
-/// Sixteen attempts allow fifteen redirects. On `TRYAGAIN` the library waits 50 ms only in the
-/// second half of those attempts; the model retries eight times and always waits. The slots of a
-/// range share one list of nodes, so a `MOVED` to a replica promotes it for that range; the model
-/// promotes it for the whole shard.
-fn redis_py() -> Policy {
-    let alone = standalone::redis_py();
-    let backoff = alone.dial_backoff;
-    // The library sleeps for 250 ms before its usual backoff.
-    let after_clusterdown = Backoff {
-        low: Duration::millis(250),
-        cap: Some(Duration::millis(1_250)),
-        ..backoff
-    };
-    Policy {
-        max_redirects: Some(15),
-        ask_over: QueryConnection::NewAtStart,
-        retry_budget: retries(10),
-        on_readonly: retry(10, backoff),
-        on_transient: ErrorAction::Reconnect {
-            attempts: 10,
-            backoff,
-        },
-        on_loading: Some(ErrorAction::Leave),
-        on_masterdown: Some(ErrorAction::Surface),
-        ..in_cluster(alone, |cluster| {
-            cluster.moved_promotes = true;
-            cluster.on_moved = RefreshPolicy::EveryNth(5);
-            cluster.on_trouble = RefreshPolicy::Never;
-            cluster.retry_at = RetryTarget::RefreshedOwner;
-            cluster.on_tryagain = retry(8, Backoff::constant(Duration::millis(50)));
-            cluster.on_clusterdown = retry(10, after_clusterdown);
-        })
-    }
-}
-
-/// The library's refresh takes processor time, which paces its attempts; in the model it takes none.
-fn valkey_py() -> Policy {
-    Policy {
-        max_redirects: Some(15),
-        ask_over: QueryConnection::NewAtStart,
-        dial_backoff: Backoff::NONE,
-        dial_attempts: Some(4),
-        command_timeout: None,
-        timeout_resends: Some(3),
-        on_transient: ErrorAction::Surface,
-        ..with_cluster(
-            Policy {
-                cluster: redis_py().cluster,
-                ..neutral()
-            },
-            |cluster| {
-                cluster.on_clusterdown = retry(3, Backoff::constant(Duration::millis(250)));
-            },
-        )
-    }
-}
-
-/// Returns ioredis or iovalkey as a cluster client. Its node connections never reconnect by
-/// themselves.
-fn ioredis(alone: Policy) -> Policy {
-    let pause = Backoff::constant(Duration::millis(100));
-    Policy {
-        max_redirects: Some(16),
-        ask_over: QueryConnection::New,
-        dial_backoff: pause,
-        dial_attempts: Some(17),
-        dial_schedule: DialSchedule::PerCommand,
-        timeout_resends: Some(16),
-        resend_delay: pause,
-        retry_budget: retries_and_redirects(16),
-        ..in_cluster(alone, |cluster| {
-            cluster.ask_timeout = Some(Duration::secs(1));
-            cluster.own_address = SelfRedirectAction::Reconnect;
-            cluster.retry_at = RetryTarget::AnyPrimary;
-            cluster.on_tryagain = retry(16, pause);
-            cluster.on_clusterdown = retry(16, pause);
-        })
-    }
-}
-
-/// A request has 250 ms in total, so nothing is resent after a timeout. Refreshes are 15 s apart
-/// plus up to 15 s of jitter, which the model omits. The library sends a command for a dead node to
-/// another one at once, and then waits for a connection; the model waits first.
-fn glide() -> Policy {
-    let rarely = RefreshPolicy::AtMostEvery(Duration::secs(15));
-    let again = retry(3, SLOW_BACKOFF);
-    Policy {
-        max_redirects: Some(3),
-        redirect_deadline: Some(Duration::millis(250)),
-        warm_up: true,
-        ask_over: QueryConnection::Own,
-        dial_schedule: DialSchedule::PerCommand,
-        on_readonly: again,
-        ..in_cluster(standalone::glide(), |cluster| {
-            cluster.moved_promotes = true;
-            cluster.on_moved = rarely;
-            cluster.on_trouble = rarely;
-            cluster.every = Some(Duration::secs(60));
-            cluster.own_address = SelfRedirectAction::Reconnect;
-            cluster.retry_at = RetryTarget::OtherNode;
-            cluster.on_tryagain = again;
-            cluster.on_clusterdown = again;
-        })
-    }
-}
-
-/// `valkey-cli` has one connection and replaces it on each redirect; the model keeps them all.
-fn cli() -> Policy {
-    Policy {
-        keepalive: Some(KeepalivePolicy::from_secs(15, 5, 3)),
-        ..in_cluster(standalone::bare_connection(), |cluster| {
-            cluster.send_to = InitialTargetNode::PresentNode;
-            cluster.on_moved = RefreshPolicy::Never;
-            cluster.on_trouble = RefreshPolicy::Never;
-            cluster.on_tryagain = ErrorAction::Surface;
-            cluster.on_clusterdown = ErrorAction::Surface;
-        })
-    }
-}
-
-/// On `READONLY` the library refreshes the slot map after the wait, and the model before it.
-fn redis_rs() -> Policy {
-    let again = retry(16, SLOW_BACKOFF);
-    Policy {
-        max_redirects: Some(16),
-        dial_timeout: Duration::secs(1),
-        warm_up: true,
-        dial_backoff: Backoff::NONE,
-        dial_attempts: Some(17),
-        command_timeout: None,
-        timeout_resends: Some(16),
-        retry_budget: retries_and_redirects(16),
-        on_readonly: again,
-        on_transient: ErrorAction::Surface,
-        on_loading: Some(again),
-        on_masterdown: Some(again),
-        ..neutral_with(|cluster| {
-            cluster.moved_corrects = false;
-            cluster.trouble = vec![RefreshTrigger::Readonly];
-            cluster.on_tryagain = again;
-            cluster.on_clusterdown = again;
-        })
-    }
-}
-
-/// After `READONLY` the library waits for the new slot map. The model retries after 10 ms instead.
-fn redis_rs_async() -> Policy {
-    Policy {
-        on_readonly: retry(16, Backoff::constant(Duration::millis(10))),
-        warm_up: false,
-        dial_backoff: neutral().dial_backoff,
-        ..redis_rs()
-    }
-}
-
-/// After `MOVED` the library routes by the new slot map. The model follows the `MOVED` while the
-/// map is being refreshed.
-fn node_redis_cluster() -> Policy {
-    Policy {
-        max_redirects: Some(16),
-        ask_over: QueryConnection::New,
-        ..in_cluster(standalone::node_redis(), |cluster| {
-            cluster.on_trouble = RefreshPolicy::After(Duration::secs(5));
-            cluster.trouble = vec![RefreshTrigger::Unreachable];
-            cluster.ask = RefreshTarget::Redirector;
-            cluster.on_tryagain = ErrorAction::Surface;
-            cluster.on_clusterdown = ErrorAction::Surface;
-        })
-    }
-}
-
-/// The library treats a second `MOVED` to the same address as an error; the model follows it.
-fn redisson() -> Policy {
-    let alone = redirecting::redisson();
-    let again = alone.on_readonly;
-    Policy {
-        readonly: true,
-        warm_up: false,
-        ..in_cluster(alone, |cluster| {
-            cluster.moved_corrects = false;
-            cluster.on_moved = RefreshPolicy::Never;
-            cluster.on_trouble = RefreshPolicy::Never;
-            cluster.every = Some(Duration::secs(5));
-            cluster.read_from = ReadFrom::Replicas;
-            cluster.on_tryagain = again;
-            cluster.on_clusterdown = again;
-        })
-    }
-}
-
-/// The library waits 2.5 s between connection attempts, and up to 10% more each time. The model
-/// omits the growth. The library also closes a connection that has been silent for four timeouts;
-/// the model does not.
-fn stackexchange() -> Policy {
-    let limit = Some(Duration::secs(5));
-    Policy {
-        max_redirects: Some(1),
-        dial_timeout: Duration::secs(5),
-        dial_backoff: Backoff::constant(Duration::millis(2_500)),
-        dial_schedule: DialSchedule::PerNode,
-        command_timeout: limit,
-        on_timeout: TimeoutAction::Keep,
-        unsent_timeout: limit,
-        timeout_resends: Some(0),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
-            cluster.on_moved = RefreshPolicy::AtMostEvery(Duration::secs(5));
-            cluster.trouble = vec![RefreshTrigger::LostConnection, RefreshTrigger::Unreachable];
-            cluster.every = Some(Duration::secs(60));
-            cluster.own_address = SelfRedirectAction::Reconnect;
-            cluster.on_tryagain = ErrorAction::Surface;
-            cluster.on_clusterdown = ErrorAction::Surface;
-        })
-    }
-}
-
-/// The library stops all commands while it reconnects; the model stops those for the dead node.
-fn fred() -> Policy {
-    Policy {
-        max_redirects: Some(5),
-        ask_over: QueryConnection::New,
-        dial_schedule: DialSchedule::PerCommand,
-        ..in_cluster(standalone::fred(), |cluster| {
-            cluster.on_trouble = RefreshPolicy::Never;
-            cluster.retry_at = RetryTarget::RefreshedOwner;
-            cluster.ask_timeout = Some(Duration::secs(10));
-            cluster.on_tryagain = ErrorAction::Surface;
-            cluster.on_clusterdown = ErrorAction::Reconnect {
-                attempts: 2,
-                backoff: FRED_WAIT,
-            };
-        })
-    }
-}
-
-/// After a failed connection attempt the library refreshes the slot map and dials once more. The
-/// model does not wait for the refresh.
-fn libvalkey() -> Policy {
-    let again = retry(5, Backoff::NONE);
-    Policy {
-        max_redirects: Some(5),
-        dial_backoff: Backoff::NONE,
-        dial_attempts: Some(2),
-        retry_budget: retries_and_redirects(5),
-        ..in_cluster(standalone::bare_connection(), |cluster| {
-            cluster.trouble = vec![
-                RefreshTrigger::LostConnection,
-                RefreshTrigger::Unreachable,
-                RefreshTrigger::Timeout,
-            ];
-            cluster.ask = RefreshTarget::Redirector;
-            cluster.on_tryagain = again;
-            cluster.on_clusterdown = again;
-        })
-    }
-}
-
-/// The library resends after a lost connection but not after a timeout; the model resends after
-/// both.
-fn valkey_swift() -> Policy {
-    let again = retry(16, SLOW_BACKOFF);
-    Policy {
-        max_redirects: Some(4),
-        redirect_delay: Backoff::NONE,
-        timeout_resends: Some(16),
-        resend_delay: SLOW_BACKOFF,
-        on_masterdown: Some(again),
-        ..in_cluster(redirecting::valkey_swift(), |cluster| {
-            cluster.moved_promotes = true;
-            cluster.on_moved = RefreshPolicy::Never;
-            cluster.every = Some(Duration::secs(30));
-            cluster.on_tryagain = again;
-            cluster.on_clusterdown = again;
-        })
-    }
-}

@@ -1,7 +1,9 @@
 //! Named policies: those of real client libraries, read from their sources, and a few hypothetical
 //! ones. A parameter that the sources do not give has the neutral client's value.
 
+mod cluster_policies;
 mod clusters;
+mod go_redis;
 mod neutral;
 mod parameters;
 mod redirecting;
@@ -77,7 +79,8 @@ pub static PRESETS: &[ClientLibraryPreset] = &[
     redirecting::REDISSON_SINGLE,
     redirecting::VALKEY_PY,
     redirecting::VALKEY_PY_RETRY,
-    standalone::GO_REDIS,
+    go_redis::STANDALONE,
+    go_redis::STANDALONE_9_17,
     standalone::IOREDIS,
     standalone::IOVALKEY,
     standalone::JEDIS,
@@ -95,7 +98,8 @@ pub static PRESETS: &[ClientLibraryPreset] = &[
     sentinels::IOREDIS,
     sentinels::IOVALKEY,
     sentinels::NODE_REDIS,
-    sentinels::GO_REDIS,
+    go_redis::SENTINEL,
+    go_redis::SENTINEL_9_17,
     sentinels::JEDIS,
     sentinels::LETTUCE,
     sentinels::REDISSON,
@@ -109,7 +113,8 @@ pub static PRESETS: &[ClientLibraryPreset] = &[
     clusters::JEDIS_CLUSTER,
     clusters::LETTUCE_CLUSTER,
     clusters::LETTUCE_6_CLUSTER,
-    clusters::GO_REDIS_CLUSTER,
+    go_redis::CLUSTER,
+    go_redis::CLUSTER_9_17,
     clusters::REDIS_PY_CLUSTER,
     clusters::VALKEY_PY_CLUSTER,
     clusters::IOREDIS_CLUSTER,

@@ -159,11 +159,14 @@ pub(super) fn warm() -> Policy {
         dial_timeout: Duration::secs(5),
         keepalive: None,
         resubscribe: false,
+        subscriber_redial: None,
         warm_up: true,
         ask_over: QueryConnection::Shared,
         dial_backoff: Backoff::constant(Duration::millis(100)),
         dial_attempts: None,
         dial_schedule: DialSchedule::PerCommand,
+        dial_round: None,
+        dial_breaker: None,
         notices_close: true,
         retry_commands: RetriedCommands::All,
         retry_budget: None,
@@ -203,6 +206,9 @@ pub(super) fn no_capa() -> Policy {
         ..warm()
     }
 }
+
+/// The dial timeout of a library that sets none. The kernel gives up sooner.
+pub(super) const NO_DIAL_TIMEOUT: Duration = Duration::secs(3_600);
 
 /// Returns the action that retries at the same node.
 pub(super) const fn retry(attempts: u32, backoff: Backoff) -> ErrorAction {

@@ -1,11 +1,13 @@
 //! The provenance of each parameter of a preset.
 
+use rebound_engine::Duration;
 use serde_json::Value;
 
 use super::ClientLibraryPreset;
 use crate::policy::{
-    Backoff, DialSchedule, Policy, QueryConnection, RedirectAction, RedirectConnection,
-    RetriedCommands, RetryTarget, SentinelOrder,
+    Backoff, DialSchedule, InitialTargetNode, Policy, QueryConnection, RedirectAction,
+    RedirectConnection, RefreshPolicy, RetriedCommands, RetryTarget, SentinelOrder,
+    SubscriptionHandling, SurfacedRedirectHandling,
 };
 
 /// A parameter of a preset.
@@ -106,6 +108,18 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "sentinel.redial" => sentinel.is_some_and(|sentinel| !sentinel.redial),
         "cluster.moved_promotes" => cluster.is_some_and(|cluster| !cluster.moved_promotes),
         "cluster.ask_timeout" => cluster.is_some_and(|cluster| cluster.ask_timeout.is_none()),
+        "sentinel.fails_waiting" => sentinel.is_some_and(|sentinel| !sentinel.fails_waiting),
+        "sentinel.checks_nodes" => sentinel.is_some_and(|sentinel| !sentinel.checks_nodes),
+        "cluster.ask_others" => cluster.is_some_and(|cluster| cluster.ask_others == 0),
+        "cluster.ask_at_start" => cluster.is_some_and(|cluster| cluster.ask_at_start == 0),
+        "cluster.refresh_cost" => cluster.is_some_and(|it| it.refresh_cost == Duration::ZERO),
+        "cluster.subscriptions" => {
+            cluster.is_some_and(|cluster| cluster.subscriptions == SubscriptionHandling::Checked)
+        }
+        "application" => policy.application == SurfacedRedirectHandling::GiveUp,
+        "dial_breaker" => policy.dial_breaker.is_none(),
+        "dial_round" => policy.dial_round.is_none(),
+        "subscriber_redial" => policy.subscriber_redial.is_none(),
         "ask_over" => policy.ask_over == QueryConnection::Shared,
         "bounce_guard" => policy.bounce_guard.is_none(),
         "epochs" => true,
@@ -158,16 +172,32 @@ fn is_idle(policy: &Policy, name: &str) -> bool {
         "on_disconnect",
         "refresh",
     ];
+    /// Parameters that apply only if the library follows redirects.
+    const FOLLOWING: &[&str] = &[
+        "follow_transactions",
+        "follow_pipelines",
+        "max_redirects",
+        "redirect_delay",
+        "batch",
+    ];
+    /// Parameters that apply only to a client with a slot map.
+    const SLOT_MAP: &[&str] = &["cluster.ask", "cluster.moved_corrects", "cluster.read_from"];
     let follows_all = policy.redirect == RedirectAction::Follow
         && policy.follow_transactions
         && policy.follow_pipelines;
     match &policy.cluster {
         Some(_) if CLUSTERS.contains(&name) => true,
+        Some(it) if it.send_to == InitialTargetNode::PresentNode && SLOT_MAP.contains(&name) => {
+            true
+        }
+        Some(it) if it.on_trouble == RefreshPolicy::Never && name == "cluster.trouble" => true,
         None if name == "cluster" => true,
         Some(_) | None if name == "sentinel" => true,
         None if !policy.capa && REDIRECTS.contains(&name) => true,
         Some(_) | None => {
             (name == "application" && follows_all)
+                || (policy.redirect == RedirectAction::Surface && FOLLOWING.contains(&name))
+                || (name == "on_timeout" && policy.command_timeout.is_none())
                 || (name == "refresh_delay" && policy.refresh.is_none())
                 || (name == "linger"
                     && policy.reach == RedirectConnection::Warm

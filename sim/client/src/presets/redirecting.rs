@@ -1,10 +1,10 @@
 //! Presets of libraries that declare `CLIENT CAPA redirect`.
 
 use super::ClientLibraryPreset;
-use super::neutral::{retries, retries_and_redirects, retry, warm};
+use super::neutral::{NO_DIAL_TIMEOUT, retries, retries_and_redirects, retry, warm};
 use crate::policy::{
-    Backoff, DialSchedule, ErrorAction, KeepalivePolicy, PipelineRetry, Policy, RedirectAction,
-    RedirectConnection, RedirectScope, RetriedCommands, SurfacedRedirectHandling,
+    Backoff, DialRound, DialSchedule, ErrorAction, KeepalivePolicy, PipelineRetry, Policy,
+    RedirectAction, RedirectConnection, RedirectScope, RetriedCommands, SurfacedRedirectHandling,
 };
 use rebound_engine::Duration;
 
@@ -29,6 +29,10 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
         "valkey.go:512-513: command_timeout",
         "pipe.go:1375-1404: on_timeout notices_close",
         "valkey.go:509-510: keepalive",
+        "mux.go:157-196: on_disconnect unsent_timeout",
+        "pipe.go:194: readonly",
+        "standalone.go (newStandaloneClient): warm_up",
+        "standalone.go:129-156: redirect_deadline",
     ],
     build: valkey_go,
 };
@@ -46,19 +50,31 @@ pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
         "RedirectCommandExecutor.java:40-79: redirect_delay retry_budget dial_attempts",
         "RedirectCommandExecutor.java:40-79: timeout_resends notices_close on_readonly",
         "RedirectCommandExecutor.java:40-79: on_transient on_loading on_masterdown on_noreplicas",
-        "RedirectCommandExecutor.java:99-129: dial_backoff",
+        "RedirectCommandExecutor.java:99-129: dial_backoff dial_round",
         "RedirectConnectionProvider.java:50-80: scope reach stale_filter linger",
         "UnifiedJedis.java:4975-5002: follow_transactions follow_pipelines",
         "Protocol.java:31: dial_timeout command_timeout",
+        "Connection.java:348-362: on_timeout",
+        "no READONLY in Connection.java: readonly",
+        "JedisPubSubBase.java:86-95: resubscribe",
+        "RedirectCommandExecutor.java:40-79: on_disconnect unsent_timeout warm_up",
+        "Pipeline.java:62-68: batch",
     ],
-    build: || valkey_java(5, Duration::secs(10)),
+    build: || valkey_java(5, Duration::secs(10), JEDIS_BACKOFF),
 };
 
 pub(super) const VALKEY_JAVA_60: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java-60",
     represents: "the same with 60 attempts within 60 s, as the test of Jedis PR #4563",
-    source: "valkey-io/valkey-java v5.3.0; redis/jedis PR #4563",
-    build: || valkey_java(60, Duration::secs(60)),
+    source: "valkey-io/valkey-java v5.3.0; redis/jedis PR #4563 (9dcaf2d): RedirectPoolTest.java",
+    build: || {
+        // The library's 29 waits grow faster than these, but have about the same sum.
+        let backoff = Backoff {
+            jitter: None,
+            ..Backoff::linear(Duration::millis(50), Duration::secs(60))
+        };
+        valkey_java(60, Duration::secs(60), backoff)
+    },
     ..VALKEY_JAVA
 };
 
@@ -75,6 +91,12 @@ pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
         "DefaultCommandExecutor.java (executeCommand): dial_attempts timeout_resends",
         "DefaultCommandExecutor.java (executeCommand): notices_close",
         "Protocol.java:31: dial_timeout command_timeout",
+        "Connection.java:348-362: on_timeout",
+        "no READONLY in Connection.java: readonly",
+        "JedisPubSubBase.java:86-95: resubscribe",
+        "DefaultCommandExecutor.java (executeCommand): on_disconnect on_noreplicas on_readonly",
+        "DefaultCommandExecutor.java (executeCommand): on_transient reach scope redirect_deadline",
+        "DefaultCommandExecutor.java (executeCommand): unsent_timeout warm_up",
     ],
     build: || Policy {
         dial_timeout: Duration::secs(2),
@@ -102,6 +124,13 @@ pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
         "ValkeyClient.swift:503-600: follow_transactions",
         "ValkeyClient.swift:639-661: timeout_resends on_readonly on_transient on_loading",
         "ValkeyClient.swift:639-661: on_masterdown on_noreplicas",
+        "ValkeyConnection.swift:1031, with the default of SwiftNIO: dial_timeout",
+        "ValkeyChannelHandler.swift:81-95: on_timeout",
+        "ValkeyChannelHandler.swift:303: readonly",
+        "ValkeyChannelHandler.swift:358: notices_close",
+        "ValkeyClientConfiguration.swift:181: warm_up",
+        "ValkeyClient.swift:617-661: reach on_disconnect redirect_deadline",
+        "ValkeyClient+subscribe.swift:73-82: resubscribe",
     ],
     build: valkey_swift,
 };
@@ -125,6 +154,13 @@ pub(super) const VALKEY_SWIFT_REFRESH: ClientLibraryPreset = ClientLibraryPreset
         "ValkeyClient.swift:639-661: timeout_resends on_readonly on_transient on_loading",
         "ValkeyClient.swift:639-661: on_masterdown on_noreplicas",
         "ValkeyClient.swift:194-249: refresh refresh_delay",
+        "ValkeyConnection.swift:1031, with the default of SwiftNIO: dial_timeout",
+        "ValkeyChannelHandler.swift:81-95: on_timeout",
+        "ValkeyChannelHandler.swift:303: readonly",
+        "ValkeyChannelHandler.swift:358: notices_close",
+        "ValkeyClientConfiguration.swift:181: warm_up",
+        "ValkeyClient.swift:617-661: reach on_disconnect redirect_deadline",
+        "ValkeyClient+subscribe.swift:73-82: resubscribe",
     ],
     build: || Policy {
         refresh: Some(Duration::secs(30)),
@@ -150,6 +186,16 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
         "BaseConfig.java:51-67: timeout_resends",
         "ConnectionWatchdog.java:171-198: resubscribe",
         "RedisExecutor.java:668: same_node_only",
+        "ConnectionWatchdog.java:67: notices_close",
+        "RedisExecutor.java:467-483, which keeps the connection but resends: on_timeout",
+        "CommandDecoder.java:384-443: on_transient",
+        "RedisExecutor.java:330-375: unsent_timeout",
+        "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",
+        "RedisExecutor.java:599-671: reach",
+        "RedisCommonBatchExecutor.java:125-153: batch",
+        "ConnectionWatchdog.java:67: on_disconnect",
+        "BaseConnectionHandler.java:90: readonly",
+        "BaseMasterSlaveServersConfig.java:39, 54: warm_up",
     ],
     build: redisson,
 };
@@ -171,6 +217,16 @@ pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
         "BaseConfig.java:51-67: timeout_resends",
         "ConnectionWatchdog.java:171-198: resubscribe",
         "MasterSlaveConnectionManager.java:613-624: same_node_only",
+        "ConnectionWatchdog.java:67: notices_close",
+        "RedisExecutor.java:467-483, which keeps the connection but resends: on_timeout",
+        "CommandDecoder.java:384-443: on_transient",
+        "RedisExecutor.java:330-375: unsent_timeout",
+        "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",
+        "RedisExecutor.java:599-671: reach",
+        "RedisCommonBatchExecutor.java:125-153: batch",
+        "ConnectionWatchdog.java:67: on_disconnect",
+        "BaseConnectionHandler.java:90: readonly",
+        "SingleServerConfig.java:45: warm_up",
     ],
     build: || Policy {
         same_node_only: true,
@@ -192,6 +248,12 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
         "valkey/client.py:180: command_timeout",
         "valkey/connection.py (Retry(NoBackoff(), 0)): dial_attempts timeout_resends",
         "valkey/connection.py (get_connection): notices_close",
+        "valkey/client.py (_disconnect_raise_connect): resubscribe",
+        "valkey/client.py:181: dial_timeout",
+        "valkey/connection.py (get_connection): on_disconnect unsent_timeout warm_up",
+        "valkey/client.py (_disconnect_raise): on_noreplicas on_transient redirect_deadline",
+        "docs/advanced_features.rst:26-74: reach scope",
+        "valkey/connection.py (on_connect): readonly",
     ],
     build: surfacing,
 };
@@ -210,10 +272,12 @@ pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
     ..VALKEY_PY
 };
 
-/// The library waits 2^n µs plus as much again at random, at most 1 s. The model's waits start at
-/// zero.
-pub(super) const VALKEY_GO_BACKOFF: Backoff =
-    Backoff::capped(Duration::micros(4), Duration::secs(1));
+/// The library waits 2^n µs plus as much again at random, at most 1 s.
+pub(super) const VALKEY_GO_BACKOFF: Backoff = Backoff {
+    jitter: Some(Duration::ZERO),
+    spread: 33,
+    ..Backoff::capped(Duration::micros(3), Duration::secs(1))
+};
 
 /// The library retries this error without limit, for reads.
 pub(super) const VALKEY_GO_RETRY: ErrorAction = retry(u32::MAX, VALKEY_GO_BACKOFF);
@@ -241,10 +305,21 @@ pub(super) fn valkey_go() -> Policy {
     }
 }
 
-/// N attempts allow N − 1 redirects. The library waits after every second failed connection, and
-/// the model for a shorter time after each.
-fn valkey_java(attempts: u32, deadline: Duration) -> Policy {
-    let left = u64::from(attempts - 1);
+/// Jedis and valkey-java back off after every second failed connection.
+pub(super) const JEDIS_ROUND: DialRound = DialRound {
+    dials: 2,
+    pause: Duration::ZERO,
+};
+
+/// They wait up to the time left divided by the square of the attempts left. With five attempts
+/// within 10 s that is up to 1.1 s, and then up to about 9 s.
+pub(super) const JEDIS_BACKOFF: Backoff = Backoff {
+    factor: 8,
+    ..Backoff::exponential(Duration::millis(1_111), Duration::secs(10))
+};
+
+/// N attempts allow N − 1 redirects.
+fn valkey_java(attempts: u32, deadline: Duration, dial_backoff: Backoff) -> Policy {
     Policy {
         follow_transactions: false,
         follow_pipelines: false,
@@ -254,8 +329,8 @@ fn valkey_java(attempts: u32, deadline: Duration) -> Policy {
         stale_filter: true,
         dial_timeout: Duration::secs(2),
         warm_up: false,
-        // U[0, time left / attempts left²]; the first failure's wait, doubled from there.
-        dial_backoff: Backoff::exponential(Duration(deadline.as_nanos() / (left * left)), deadline),
+        dial_backoff,
+        dial_round: Some(JEDIS_ROUND),
         dial_attempts: Some(attempts),
         notices_close: false,
         retry_budget: retries_and_redirects(attempts - 1),
@@ -272,8 +347,7 @@ pub(super) const SLOW_BACKOFF: Backoff = Backoff {
     high: Duration::millis(655_360),
     base: Duration::millis(10),
     factor: 2,
-    jitter: None,
-    cap: None,
+    ..Backoff::NONE
 };
 
 /// The library's pool waits 100 ms after a failed connection attempt, and a quarter longer each
@@ -283,6 +357,7 @@ pub(super) fn valkey_swift() -> Policy {
     Policy {
         max_redirects: Some(16),
         redirect_delay: backoff,
+        dial_timeout: Duration::secs(10),
         dial_backoff: Backoff::linear(Duration::millis(100), Duration::secs(60)),
         dial_schedule: DialSchedule::PerNode,
         unsent_timeout: Some(Duration::secs(60)),
@@ -303,9 +378,7 @@ pub(super) fn redisson() -> Policy {
         low: Duration::secs(1),
         high: Duration::secs(2),
         base: Duration::secs(2),
-        factor: 1,
-        jitter: None,
-        cap: None,
+        ..Backoff::NONE
     };
     let retry = retry(4, backoff);
     Policy {
@@ -330,6 +403,7 @@ pub(super) fn redisson() -> Policy {
 fn surfacing() -> Policy {
     Policy {
         redirect: RedirectAction::Surface,
+        dial_timeout: NO_DIAL_TIMEOUT,
         warm_up: false,
         command_timeout: None,
         timeout_resends: Some(0),

@@ -50,6 +50,11 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
         "redis/connection.py:1165: dial_attempts timeout_resends",
         "redis/sentinel.py:97-107: on_transient on_loading on_masterdown",
         "redis/_defaults.py:12-33: keepalive",
+        "redis/connection.py:4371-4449: unsent_timeout warm_up notices_close",
+        "redis/connection.py (on_connect): readonly",
+        "redis/connection.py:1778: on_timeout",
+        "redis/sentinel.py:97-107: on_noreplicas",
+        "redis/client.py:1391-1420: resubscribe",
     ],
     build: || Policy {
         keepalive: super::standalone::redis_py().keepalive,
@@ -74,6 +79,10 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
         "valkey/sentinel.py (SentinelManagedConnection.read_response): on_readonly",
         "valkey/connection.py:159-160: dial_timeout command_timeout",
         "valkey/connection.py:228: dial_attempts timeout_resends",
+        "valkey/client.py (_disconnect_raise_connect): resubscribe",
+        "valkey/connection.py:1131-1165: notices_close unsent_timeout warm_up",
+        "valkey/client.py:560-571: on_noreplicas on_transient on_timeout",
+        "valkey/connection.py (on_connect): readonly",
     ],
     build: valkey_py,
     ..REDIS_PY
@@ -93,6 +102,9 @@ const IOREDIS_CITATIONS: &[&str] = &[
     "Redis.js (_readyCheck): sentinel.check_role",
     "redis/event_handler.js (connectHandler, closeHandler): sentinel.close_replica resend_delay",
     "SentinelConnector/index.js (failoverDetector, off by default): sentinel.on_switch",
+    "redis/event_handler.js (closeHandler): dial_attempts dial_schedule notices_close",
+    "RedisOptions.js (reconnectOnError): on_transient on_noreplicas",
+    "RedisOptions.js (enableOfflineQueue, readOnly, lazyConnect): unsent_timeout readonly warm_up",
 ];
 
 pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
@@ -138,6 +150,11 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "dist/lib/client/commands-queue.js (addCommand): command_timeout",
         "dist/lib/sentinel/pub-sub-proxy.js (changeNode): resubscribe",
         "dist/lib/client/socket.js:124-125: keepalive",
+        "dist/lib/client/socket.js:333-365: notices_close",
+        "dist/lib/sentinel/index.js:841-882: on_noreplicas on_transient unsent_timeout",
+        "dist/lib/client/socket.js:450-460: dial_attempts dial_backoff",
+        "dist/lib/client/index.js:623: readonly",
+        "dist/lib/sentinel/index.js:1236, 1315-1354: warm_up",
     ],
     build: || {
         let (attempts, backoff) = (17, Backoff::constant(Duration::secs(1)));
@@ -160,36 +177,6 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     },
 };
 
-pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
-    name: "go-redis-sentinel",
-    aliases: &[],
-    id: "S4",
-    represents: "go-redis with Sentinel: each dial asks, and +switch-master closes connections to \
-                 the old primary",
-    source: "redis/go-redis v9.22.0",
-    release: Some("go-redis 9.22.0"),
-    read: &[
-        "no CLIENT CAPA in its source: capa",
-        "sentinel.go:961-1015: sentinel.ask sentinel.check_role",
-        "sentinel.go:647-676: sentinel.each_connection",
-        "sentinel.go:1177-1258: sentinel.on_switch",
-        "options.go:485-493: dial_timeout dial_attempts dial_backoff",
-        "options.go:518-525: command_timeout",
-        "options.go:547-552: timeout_resends",
-        "internal/internal.go:8-29: resend_delay",
-        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-        "pubsub.go:122: resubscribe",
-        "options.go:608-613: keepalive",
-    ],
-    build: || Policy {
-        sentinel: Some(SentinelPolicy {
-            on_switch: Some(Duration::ZERO),
-            ..QUERY_BEFORE_CONNECT
-        }),
-        ..super::standalone::go_redis()
-    },
-};
-
 pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "jedis-sentinel",
     aliases: &[],
@@ -206,6 +193,11 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
         "DefaultCommandExecutor.java:22-26: dial_attempts timeout_resends notices_close",
         "DefaultCommandExecutor.java:22-26: on_readonly on_transient on_loading on_masterdown",
         "DefaultCommandExecutor.java:22-26: on_noreplicas",
+        "Connection.java:599: readonly",
+        "JedisPubSubBase.java:106-115: resubscribe",
+        "DefaultCommandExecutor.java:22-26: unsent_timeout on_disconnect",
+        "ConnectionPoolConfig.java:8-15: warm_up",
+        "Connection.java:477-488: on_timeout",
     ],
     build: || Policy {
         sentinel: Some(SentinelPolicy {
@@ -236,11 +228,20 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
         "CommandExpiryWriter.java:187-207: on_timeout",
         "DefaultEndpoint.java:146: timeout_resends",
         "SocketOptions.java:43, 327-331: keepalive",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
+        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
+        "ConnectionWatchdog.java (scheduleReconnect): on_disconnect",
+        "MasterReplicaChannelWriter.java:67-95: readonly warm_up",
+        "StatefulRedisPubSubConnectionImpl.java:127-156: resubscribe",
+        "MasterReplicaConnectionProvider.java:181-212; DefaultEndpoint.java:609: sentinel.fails_waiting",
+        "MasterReplicaTopologyRefresh.java:56-75: sentinel.checks_nodes",
     ],
     build: || Policy {
         sentinel: Some(SentinelPolicy {
             each_connection: false,
             on_switch: Some(Duration::secs(5)),
+            fails_waiting: true,
+            checks_nodes: true,
             ..QUERY_BEFORE_CONNECT
         }),
         ..super::standalone::lettuce()
@@ -266,10 +267,17 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
         "BaseConfig.java:51-67: dial_timeout command_timeout dial_attempts dial_backoff",
         "BaseConfig.java:51-67: timeout_resends",
         "ConnectionWatchdog.java:171-198: resubscribe",
+        "ConnectionWatchdog.java:67: notices_close",
+        "RedisExecutor.java:467-483, which keeps the connection but resends: on_timeout",
+        "CommandDecoder.java:384-443: on_transient",
+        "RedisExecutor.java:330-375: unsent_timeout",
+        "ConnectionWatchdog.java:67: on_disconnect",
+        "BaseConnectionHandler.java:90: readonly",
+        "BaseMasterSlaveServersConfig.java:39, 54: warm_up",
+        "SentinelConnectionManager.java:311-324: refresh_delay",
     ],
     build: || Policy {
         capa: false,
-        warm_up: false,
         refresh: Some(Duration::secs(1)),
         sentinel: Some(SentinelPolicy {
             each_connection: false,
@@ -294,6 +302,15 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
         "ConnectionMultiplexer.Sentinel.cs (OnManagedConnectionFailed): on_disconnect",
         "ConnectionMultiplexer.Sentinel.cs:377-419: sentinel.each_connection sentinel.on_switch",
         "DefaultOptionsProvider.cs:154: command_timeout unsent_timeout",
+        "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
+        "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
+        "ConnectionMultiplexer.cs (ActivateAllServers): warm_up",
+        "ExponentialRetry.cs (ShouldRetry): dial_attempts",
+        "ResultProcessor.cs (SetResult): on_noreplicas on_readonly on_transient",
+        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_timeout",
+        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_backoff",
+        "PhysicalConnection.cs:652: on_timeout",
+        "ServerEndPoint.cs:658: resubscribe",
     ],
     build: || {
         stackexchange(SentinelPolicy {
@@ -318,6 +335,13 @@ pub(super) const STACKEXCHANGE_3: ClientLibraryPreset = ClientLibraryPreset {
         "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "PhysicalConnection.cs:837: on_timeout",
         "ServerEndPoint.cs:778: resubscribe",
+        "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
+        "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
+        "ConnectionMultiplexer.cs (ActivateAllServers): warm_up",
+        "ExponentialRetry.cs (ShouldRetry): dial_attempts",
+        "ResultProcessor.cs (SetResult): on_noreplicas on_readonly on_transient",
+        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_timeout",
+        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_backoff",
     ],
     build: || {
         stackexchange(SentinelPolicy {
@@ -349,6 +373,9 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
         "valkey.go:512-513: command_timeout",
         "pipe.go:1375-1404: on_timeout notices_close",
         "valkey.go:509-510: keepalive",
+        "mux.go:157-196: on_disconnect unsent_timeout",
+        "pipe.go:194: readonly",
+        "sentinel.go (newSentinelClient): warm_up",
     ],
     build: || Policy {
         capa: false,
@@ -380,6 +407,9 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
         "sentinel.rs:427-445, 1344-1347: ask_over",
         "sentinel.rs (find_master_address): sentinel.order",
         "client.rs:66-68: dial_attempts command_timeout timeout_resends notices_close",
+        "client.rs:66-68: dial_timeout on_disconnect readonly resubscribe unsent_timeout warm_up",
+        "connection.rs:2111, after which the application reconnects: on_readonly on_transient",
+        "connection.rs:2111, after which the application reconnects: on_noreplicas",
     ],
     build: || Policy {
         ask_over: QueryConnection::New,
@@ -411,6 +441,11 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
         "src/router/sentinel.rs:196: sentinel.ask",
         "src/router/sentinel.rs:236: sentinel.check_role sentinel.close_replica",
         "src/router/sentinel.rs:318: sentinel.each_connection sentinel.on_switch",
+        "src/router/commands.rs (read_or_write): notices_close",
+        "src/types/config.rs:535-538: unsent_timeout",
+        "src/router/replicas.rs:277: readonly",
+        "src/clients/pubsub.rs:342, which the application must call: resubscribe",
+        "src/router/sentinel.rs:318-347: warm_up",
     ],
     build: || Policy {
         dial_schedule: DialSchedule::PerCommand,
@@ -428,7 +463,7 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 /// Queries a Sentinel before each connection, and trusts the answer.
-const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
+pub(super) const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
     ask: DiscoveryMethod::Address,
     order: SentinelOrder::UntilNamed,
     each_connection: true,
@@ -436,6 +471,8 @@ const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
     close_replica: false,
     redial: false,
     on_switch: None,
+    fails_waiting: false,
+    checks_nodes: false,
 };
 
 /// Adds Sentinel to ioredis or iovalkey, which queue commands while they reconnect, for up to 20
@@ -443,8 +480,6 @@ const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
 fn waiting(alone: Policy) -> Policy {
     let backoff = alone.dial_backoff;
     Policy {
-        // Each attempt begins at a Sentinel, so `on_disconnect` has the backoff.
-        dial_schedule: DialSchedule::PerCommand,
         on_disconnect: DisconnectAction::Rediscover {
             attempts: 20,
             backoff,
@@ -483,6 +518,8 @@ fn stackexchange(sentinel: SentinelPolicy) -> Policy {
             backoff: Backoff::constant(Duration::secs(1)),
         },
         resubscribe: true,
+        warm_up: true,
+        dial_backoff: Backoff::constant(Duration::millis(2_500)),
         command_timeout: limit,
         on_timeout: TimeoutAction::Keep,
         unsent_timeout: limit,

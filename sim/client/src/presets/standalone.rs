@@ -1,33 +1,12 @@
 //! Presets of standalone clients without `CLIENT CAPA redirect`, in their default configuration.
 
 use super::ClientLibraryPreset;
-use super::neutral::{no_capa, retry};
-use super::redirecting::valkey_go;
+use super::neutral::{NO_DIAL_TIMEOUT, no_capa};
+use super::redirecting::{VALKEY_GO_BACKOFF, valkey_go};
 use crate::policy::{
     Backoff, DialSchedule, ErrorAction, KeepalivePolicy, Policy, RedirectAction, TimeoutAction,
 };
 use rebound_engine::Duration;
-
-pub(super) const GO_REDIS: ClientLibraryPreset = ClientLibraryPreset {
-    name: "go-redis",
-    aliases: &[],
-    id: "P6",
-    represents: "go-redis: no capability; transient errors are retried three times at the same \
-                 address, READONLY on a new connection",
-    source: "redis/go-redis v9.22.0",
-    release: Some("go-redis 9.22.0"),
-    read: &[
-        "no CLIENT CAPA in its source: capa",
-        "options.go:485-493: dial_timeout dial_attempts dial_backoff",
-        "options.go:518-525: command_timeout",
-        "options.go:547-552: timeout_resends",
-        "internal/internal.go:8-29: resend_delay",
-        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-        "pubsub.go:122: resubscribe",
-        "options.go:608-613: keepalive",
-    ],
-    build: go_redis,
-};
 
 pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis",
@@ -48,6 +27,8 @@ pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
         "built/redis/RedisOptions.js:52: on_readonly on_transient on_loading on_masterdown",
         "built/redis/RedisOptions.js:52: on_noreplicas",
         "built/redis/RedisOptions.js:17: keepalive",
+        "built/redis/event_handler.js (closeHandler): notices_close on_disconnect",
+        "built/redis/RedisOptions.js (lazyConnect): warm_up",
     ],
     build: ioredis,
 };
@@ -68,6 +49,8 @@ pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
         "built/redis/RedisOptions.js:43-48: resubscribe timeout_resends readonly",
         "built/redis/RedisOptions.js:47: on_readonly on_transient on_loading on_masterdown",
         "built/redis/RedisOptions.js:47: on_noreplicas",
+        "built/redis/event_handler.js (closeHandler): notices_close on_disconnect",
+        "built/redis/RedisOptions.js (lazyConnect): warm_up",
     ],
     build: iovalkey,
     ..IOREDIS
@@ -87,6 +70,10 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
         "DefaultCommandExecutor.java:22-26: on_transient on_loading on_masterdown on_noreplicas",
         "DefaultCommandExecutor.java:22-26: on_disconnect notices_close",
         "Connection.java:363-373: on_timeout",
+        "Connection.java:599: readonly",
+        "JedisPubSubBase.java:106-115: resubscribe",
+        "DefaultCommandExecutor.java:22-26: unsent_timeout",
+        "ConnectionPoolConfig.java:8-15: warm_up",
     ],
     build: jedis,
 };
@@ -108,6 +95,10 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
         "DefaultEndpoint.java:146: timeout_resends",
         "StatefulRedisPubSubConnectionImpl.java (activated, resubscribe): resubscribe",
         "SocketOptions.java:43, 327-331: keepalive",
+        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
+        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
+        "ConnectionWatchdog.java (scheduleReconnect): on_disconnect",
+        "RedisClient.java (connect): readonly warm_up",
     ],
     build: lettuce,
 };
@@ -128,6 +119,10 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "dist/lib/client/index.js:688: timeout_resends",
         "dist/lib/client/pub-sub.js:343: resubscribe",
         "dist/lib/client/socket.js:124-125: keepalive",
+        "dist/lib/client/socket.js:333-365: notices_close",
+        "dist/lib/client/commands-queue.js:143: on_noreplicas on_transient on_readonly",
+        "dist/lib/client/socket.js:178-251: on_disconnect warm_up",
+        "dist/lib/client/index.js:623: readonly",
     ],
     build: node_redis,
 };
@@ -151,6 +146,8 @@ pub(super) const VALKEY_GLIDE: ClientLibraryPreset = ClientLibraryPreset {
         "glide-core/src/client/standalone_client.rs:759-776: on_transient on_loading",
         "glide-core/src/client/standalone_client.rs:759-776: on_masterdown on_noreplicas",
         "glide-core/src/client/standalone_client.rs:759-776: on_disconnect",
+        "glide-core/src/client/standalone_client.rs:945-949: notices_close",
+        "glide-core/src/client/standalone_client.rs (create_client): warm_up readonly",
     ],
     build: glide,
 };
@@ -173,6 +170,8 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
         "redis/client.py:1326: resubscribe",
         "redis/connection.py:4440: notices_close",
         "redis/_defaults.py:12-33: keepalive",
+        "redis/connection.py:4371-4449: unsent_timeout warm_up",
+        "redis/connection.py (on_connect): readonly",
     ],
     build: redis_py,
 };
@@ -188,6 +187,8 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
         "no CLIENT CAPA in its source: capa",
         "redis/src/client.rs:66-68: dial_attempts command_timeout notices_close",
         "redis/src/connection.rs:2111: timeout_resends on_readonly on_transient on_noreplicas",
+        "redis/src/client.rs:66-68: dial_timeout on_disconnect readonly resubscribe",
+        "redis/src/client.rs:66-68: unsent_timeout warm_up",
     ],
     build: bare_connection,
 };
@@ -207,6 +208,11 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
         "src/types/config.rs:535-538: command_timeout",
         "src/router/utils.rs:383-408: resend_delay on_disconnect dial_schedule",
         "src/router/responses.rs:282-293: on_readonly on_transient on_noreplicas",
+        "src/router/commands.rs (read_or_write): notices_close",
+        "src/types/config.rs:535-538: unsent_timeout",
+        "src/router/replicas.rs:277: readonly",
+        "src/clients/pubsub.rs:342, which the application must call: resubscribe",
+        "src/router/utils.rs:383-408: warm_up",
     ],
     build: fred,
 };
@@ -220,7 +226,10 @@ pub(super) const HIREDIS: ClientLibraryPreset = ClientLibraryPreset {
     release: Some("hiredis 0.14.1"),
     read: &[
         "no CLIENT CAPA on the wire: capa",
-        "hiredis.h:153-163: dial_attempts timeout_resends command_timeout notices_close",
+        "hiredis.c:656-666: dial_attempts command_timeout",
+        "hiredis.c:780-806, 856-884: timeout_resends notices_close",
+        "hiredis.c:656-666: dial_timeout on_disconnect readonly unsent_timeout warm_up",
+        "hiredis.c:780-806, 856-884: on_readonly on_transient on_noreplicas resubscribe",
     ],
     build: bare_connection,
 };
@@ -233,7 +242,7 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/valkey-go v1.0.76 and pull request 142",
     release: Some("valkey-go, pull request 142 (open)"),
     read: &[
-        "pull request 142: capa on_readonly refresh",
+        "pull request 142 (ee65079), standalone.go:205-345: capa on_readonly refresh",
         "client.go:51-70: retry_commands dial_attempts timeout_resends",
         "client.go:386-394: on_transient on_loading",
         "client.go:209-229: resubscribe",
@@ -242,46 +251,19 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
         "valkey.go:512-513: command_timeout",
         "pipe.go:1375-1404: on_timeout notices_close",
         "valkey.go:509-510: keepalive",
+        "mux.go:157-196: on_disconnect unsent_timeout",
+        "pipe.go:194: readonly",
+        "standalone.go (newStandaloneClient), which dials the configured nodes: warm_up",
+        "client.go:386-394: on_noreplicas",
     ],
     build: valkey_go_failover,
 };
 
-/// Each of the library's four attempts dials five times, 100 ms apart. The model spreads the twenty
-/// dials evenly over the same 1.7 s. After ten failures per processor the library stops dialling
-/// and fails sooner; the model does not.
-pub(super) fn go_redis() -> Policy {
-    // 10 ms + rand(10 ms · 2^n) from n = 1, at most 1 s.
-    let backoff = Backoff {
-        low: Duration::millis(10),
-        ..Backoff::capped(Duration::millis(30), Duration::secs(1))
-    };
-    let retry = retry(3, backoff);
-    Policy {
-        keepalive: Some(KeepalivePolicy::from_secs(30, 5, 3)),
-        dial_backoff: Backoff::constant(Duration::millis(90)),
-        dial_attempts: Some(20),
-        resend_delay: backoff,
-        on_readonly: ErrorAction::Reconnect {
-            attempts: 3,
-            backoff,
-        },
-        on_loading: Some(retry),
-        on_masterdown: Some(retry),
-        on_noreplicas: retry,
-        resubscribe: true,
-        ..no_capa()
-    }
-}
-
 /// Returns a backoff that doubles exactly from `base` up to `high`, plus `jitter`.
 pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -> Backoff {
     Backoff {
-        low: Duration::ZERO,
-        high,
-        base,
-        factor: 2,
         jitter: Some(jitter),
-        cap: None,
+        ..Backoff::exponential(base, high)
     }
 }
 
@@ -335,10 +317,17 @@ pub(super) fn jedis() -> Policy {
 
 /// The library's 60 s timeout runs from the command's issue; the model allows 60 s for each send.
 pub(super) fn lettuce() -> Policy {
+    // The default of Netty's `HashedWheelTimer`.
+    let tick = Duration::millis(100);
     Policy {
         keepalive: Some(KeepalivePolicy::from_secs(13, 13, 3)),
         dial_timeout: Duration::secs(10),
-        dial_backoff: doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO),
+        dial_backoff: Backoff {
+            tick: Some(tick),
+            ..doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO)
+        },
+        // The first reconnect waits for the next tick.
+        resend_delay: Backoff::exponential(tick, tick),
         dial_schedule: DialSchedule::PerNode,
         command_timeout: Some(Duration::secs(60)),
         on_timeout: TimeoutAction::Keep,
@@ -388,6 +377,7 @@ pub(super) fn redis_py() -> Policy {
 /// A single connection that the application replaces before its next command if it has failed.
 pub(super) fn bare_connection() -> Policy {
     Policy {
+        dial_timeout: NO_DIAL_TIMEOUT,
         dial_attempts: Some(1),
         notices_close: false,
         command_timeout: None,
@@ -415,16 +405,18 @@ pub(super) fn fred() -> Policy {
     }
 }
 
-/// The model omits the library's jitter of ±20%.
 pub(super) fn glide() -> Policy {
     let limit = Some(Duration::millis(250));
     Policy {
         dial_timeout: Duration::secs(2),
-        dial_backoff: doubling(
-            Duration::millis(200),
-            Duration::millis(3_200),
-            Duration::ZERO,
-        ),
+        dial_backoff: Backoff {
+            spread: 20,
+            ..doubling(
+                Duration::millis(200),
+                Duration::millis(3_200),
+                Duration::ZERO,
+            )
+        },
         dial_schedule: DialSchedule::PerNode,
         resubscribe: true,
         command_timeout: limit,
@@ -435,15 +427,15 @@ pub(super) fn glide() -> Policy {
     }
 }
 
-/// The library can also compare the list of replicas periodically, which is off by default.
-/// `refresh` models that option.
+/// `ReplicaRefreshInterval` turns the detection on, and also repeats it periodically. The option has
+/// no default, so the preset assumes a long interval; `refresh` sets a shorter one.
 fn valkey_go_failover() -> Policy {
     Policy {
         capa: false,
         redirect: RedirectAction::Surface,
         on_readonly: ErrorAction::Rediscover {
-            attempts: 1,
-            backoff: Backoff::NONE,
+            attempts: u32::MAX,
+            backoff: VALKEY_GO_BACKOFF,
         },
         ..valkey_go()
     }

@@ -22,6 +22,8 @@ pub(crate) enum AfterBackoffAction {
     Resend,
     /// Fails the batch, whose `unsent_timeout` has cut the backoff short.
     TimeOut,
+    /// Counts a round of dials as failed, because the breaker is open.
+    Reject,
 }
 
 /// The state of a batch.

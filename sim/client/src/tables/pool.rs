@@ -25,6 +25,8 @@ pub(crate) enum ConnectionPurpose {
     Events,
     /// Carries the library's own queries.
     Queries,
+    /// Tests whether a node accepts connections, and is closed as soon as it is ready.
+    Check,
 }
 
 impl ConnectionPurpose {
@@ -78,6 +80,8 @@ pub(crate) struct PooledConn {
     pub probe: bool,
     /// `CLUSTER SLOTS` is to be sent once the connection is ready.
     pub asks_topology: bool,
+    /// Like `asks_topology`, for a query that no refresh waits for.
+    pub asks_also: bool,
     /// The dial timeout, which includes the handshake.
     pub deadline: Time,
     /// The batches queued for this connection.
@@ -96,6 +100,7 @@ impl PooledConn {
         self.abandoned = false;
         self.probe = false;
         self.asks_topology = false;
+        self.asks_also = false;
         self.deadline = deadline;
     }
 
@@ -266,6 +271,7 @@ impl ConnPool {
                 abandoned: false,
                 probe: false,
                 asks_topology: false,
+                asks_also: false,
                 deadline,
                 waiting: VecDeque::new(),
             });

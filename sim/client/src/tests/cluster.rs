@@ -148,7 +148,8 @@ fn a_map_that_is_never_corrected_costs_a_hop_each_time() {
     lettuce.run(ms(2_000), sharded(NEW, OLD));
     served_all(&lettuce, 40);
     assert_eq!(hops(&lettuce).len(), 40);
-    assert_eq!(lettuce.count(CommandKind::ClusterSlots), 1);
+    // It asks each node once, at the start.
+    assert_eq!(lettuce.count(CommandKind::ClusterSlots), 2);
 }
 
 #[test]
@@ -327,12 +328,18 @@ fn tryagain_and_clusterdown_are_waited_out() {
     };
     let served = vec![CommandOutcome::Served];
     // A wait and a round trip of a millisecond each time. ioredis retries at a random primary,
-    // so it connects once. redis-py refreshes its slot map after CLUSTERDOWN, at first over a new
-    // connection.
-    for error in [ErrorKind::TryAgain, ErrorKind::ClusterDownUnbound] {
+    // so it connects once. After CLUSTERDOWN it waits another 18 ms for a new slot map. redis-py
+    // refreshes its map too, at first over a new connection.
+    for (error, wait) in [
+        (ErrorKind::TryAgain, 101),
+        (ErrorKind::ClusterDownUnbound, 119),
+    ] {
         let (outcome, mut waits) = times(error, "ioredis-cluster");
         waits.sort_unstable();
-        assert_eq!((outcome, waits), (served.clone(), vec![101, 101, 102]));
+        assert_eq!(
+            (outcome, waits),
+            (served.clone(), vec![wait, wait, wait + 1])
+        );
     }
     assert_eq!(
         times(ErrorKind::TryAgain, "redis-py-cluster"),
@@ -417,7 +424,8 @@ fn moved_to_one_s_own_address_is_resent_or_redialled() {
             .count()
     };
     assert_eq!(dials("warm-cluster"), 1);
-    assert_eq!(dials("lettuce-cluster"), 1);
+    // One of them is for the slot map.
+    assert_eq!(dials("lettuce-cluster"), 2);
     assert_eq!(dials("ioredis-cluster"), 2);
     // It connects to all nodes twice at the start, and once more.
     assert_eq!(dials("glide-cluster"), 3);

@@ -216,7 +216,7 @@ fn waits_that_grow_exactly_differ_by_their_jitter() {
         base: Duration::millis(50),
         factor: 2,
         jitter: Some(Duration::millis(10)),
-        cap: None,
+        ..Backoff::NONE
     };
     let bounds = |k| grown.bounds(k);
     let between = |low, high| (Duration::millis(low), Duration::millis(high));
@@ -228,6 +228,14 @@ fn waits_that_grow_exactly_differ_by_their_jitter() {
         ..grown
     };
     assert_eq!(drawn.bounds(2), between(0, 200));
+    let spread = Backoff {
+        spread: 20,
+        ..grown
+    };
+    assert_eq!(spread.bounds(3), between(320, 490));
+    assert_eq!(spread.bounds(4), between(400, 410));
+    let tick = Some(Duration::millis(100));
+    assert_eq!(Backoff { tick, ..grown }.bounds(2), between(200, 300));
 }
 
 #[test]

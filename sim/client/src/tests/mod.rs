@@ -14,6 +14,7 @@ mod random;
 mod refresh;
 mod retries;
 mod sentinels;
+mod subscriptions;
 
 use std::collections::BTreeMap;
 

@@ -48,7 +48,10 @@ fn p1_dials_for_every_redirect_and_lingers() {
     assert_eq!(go.linger, Duration::secs(5));
     assert_eq!(go.dial_timeout, Duration::secs(5));
     assert_eq!(go.command_timeout, Some(Duration::secs(10)));
-    assert_eq!(go.dial_backoff.bounds(0).1, Duration::micros(4));
+    assert_eq!(
+        go.dial_backoff.bounds(0),
+        (Duration(2_010), Duration(3_990))
+    );
     assert_eq!(go.dial_backoff.bounds(40).1, Duration::secs(1));
     assert_eq!(go.batch, PipelineRetry::Whole);
     assert!(!go.stale_filter && go.resubscribe && !go.notices_close);
@@ -185,9 +188,12 @@ fn libraries_without_the_capability_differ_in_their_limits() {
     assert_eq!(waits("node-redis", 9), (2_000, 2_200));
     assert_eq!(
         [waits("lettuce", 0), waits("lettuce", 20)],
-        [(1, 1), (30_000, 30_000)]
+        [(100, 100), (30_000, 30_000)]
     );
-    assert_eq!(waits("valkey-glide", 9), (3_200, 3_200));
+    assert_eq!(
+        [waits("valkey-glide", 4), waits("valkey-glide", 9)],
+        [(2_560, 3_840), (3_200, 3_200)]
+    );
 }
 
 #[test]
@@ -251,7 +257,10 @@ fn clusters_have_presets_of_their_own() {
         (second, second, false)
     );
     assert_eq!(get("valkey-go-cluster").max_redirects, None);
-    assert_eq!(cluster("jedis-cluster").ask, RefreshTarget::Redirector);
+    assert_eq!(
+        cluster("jedis-cluster").ask,
+        RefreshTarget::RedirectorOrSeed
+    );
     assert!(go.trouble.contains(&RefreshTrigger::Tryagain));
     assert_eq!(cluster("lettuce-6-cluster").on_moved, RefreshPolicy::Never);
     let five = RefreshPolicy::AtMostEvery(Duration::secs(5));

@@ -109,7 +109,7 @@ proptest! {
 
     #[test]
     fn every_command_ends_exactly_once(
-        preset in 0usize..64, pick in 0u8..3, dice in prop::collection::vec(any::<u8>(), 0..600)
+        preset in 0..PRESETS.len(), pick in 0u8..3, dice in prop::collection::vec(any::<u8>(), 0..600)
     ) {
         let rig = live(preset, pick, &dice);
         let mut open = std::collections::BTreeSet::new();
@@ -133,7 +133,7 @@ proptest! {
 
     #[test]
     fn the_same_inputs_give_the_same_effects(
-        preset in 0usize..64, pick in 0u8..3, dice in prop::collection::vec(any::<u8>(), 0..200)
+        preset in 0..PRESETS.len(), pick in 0u8..3, dice in prop::collection::vec(any::<u8>(), 0..200)
     ) {
         prop_assert_eq!(live(preset, pick, &dice).log, live(preset, pick, &dice).log);
     }

@@ -129,6 +129,7 @@ fn cluster_clients_differ_in_where_they_retry() {
     for (preset, recovers) in [
         ("go-redis-cluster", false),
         ("redis-rs-cluster", false),
+        ("lettuce-cluster", false),
         ("jedis-cluster", true),
         ("glide-cluster", true),
         ("ioredis-cluster", true),
@@ -151,4 +152,43 @@ fn cluster_clients_differ_in_where_they_retry() {
             "{preset}"
         );
     }
+}
+
+/// After 20 failed rounds, which are five commands, only a probe dials, once a second.
+#[test]
+fn an_open_breaker_fails_commands_until_its_probe_connects() {
+    let mut rig = ClientRig::preset("go-redis", sets(), 200);
+    rig.down.push(OLD);
+    rig.run(ms(15_000), |_, command, _| served(command));
+    let late = |(at, _): &&(Time, Addr)| *at >= ms(10_000);
+    assert_eq!(rig.dials().iter().filter(late).count(), 5);
+    let failed = outcomes(&rig).len();
+    assert!((50..80).contains(&failed), "{failed}");
+    rig.down.clear();
+    rig.run(ms(16_200), |_, command, _| served(command));
+    assert_eq!(outcomes(&rig).last(), Some(&CommandOutcome::Served));
+    // The probe's connection is not used for commands.
+    assert_eq!((rig.closes().len(), rig.open()), (1, 1));
+}
+
+#[test]
+fn jedis_refreshes_after_every_second_failed_dial() {
+    let mut rig = ClientRig::preset("jedis-cluster", sets(), 20);
+    rig.down.push(NEW);
+    rig.run(ms(500_000), |_, command, _| served(command));
+    let is_failure = |outcome: &&CommandOutcome| **outcome == CommandOutcome::Unreachable;
+    let failed = outcomes(&rig).iter().filter(is_failure).count();
+    let refused = rig.dials().iter().filter(|(_, to)| *to == NEW).count();
+    assert!(failed > 0);
+    assert_eq!(refused, 5 * failed);
+    assert_eq!(rig.count(CommandKind::ClusterSlots), 1 + 2 * failed);
+}
+
+#[test]
+fn a_retry_waits_until_the_slot_map_is_processed() {
+    let mut rig = ClientRig::preset("valkey-py-cluster", sets(), 20);
+    rig.down.push(NEW);
+    rig.run(ms(10_000), |_, command, _| served(command));
+    let dials: Vec<_> = rig.dials().into_iter().filter(|it| it.1 == NEW).collect();
+    assert_eq!(dials[2].0, dials[1].0 + RTT + RTT + Duration::millis(7));
 }

@@ -171,3 +171,21 @@ fn stackexchange_redis_follows_a_switch_only_since_its_fix() {
     let unreachable = last_target("stackexchange-redis-sentinel", |rig| rig.down.push(OLD));
     assert_eq!(unreachable.0, NEW);
 }
+
+/// No Sentinel announces the switch, so only the probe can find the new primary.
+#[test]
+fn the_probe_of_an_open_breaker_dials_the_node_that_a_sentinel_names() {
+    let mut rig = ClientRig::preset("go-redis-sentinel", sets(), 200);
+    rig.down.push(OLD);
+    let mut first_named = None;
+    rig.run(ms(15_000), |_, command, now| match command {
+        Command::Sentinel(_) if now >= ms(12_000) => {
+            first_named.get_or_insert(now);
+            ServerResponse::Reply(named(NEW, false))
+        }
+        _ => served(command),
+    });
+    let dialled = rig.dials().into_iter().find(|(_, to)| *to == NEW);
+    assert_eq!(dialled.map(|it| it.0), first_named.map(|at| at + RTT));
+    assert_eq!(rig.ended().last(), Some(&(CommandOutcome::Served, 0, 0)));
+}

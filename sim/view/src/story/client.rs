@@ -11,7 +11,7 @@ impl Describe for ClientEvent {
             ClientEvent::Heard { .. } => append!(text, "receives a message"),
             ClientEvent::SubscriptionLost { channel, again } => {
                 let then = match again {
-                    true => "its library subscribes again",
+                    true => "the application is not notified",
                     false if names.visit().is_some() => "it does not resubscribe",
                     false => "the application is notified",
                 };

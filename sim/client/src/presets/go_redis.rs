@@ -1,0 +1,273 @@
+//! Presets of go-redis, in the current release and in 9.17, which Debian has.
+
+use super::ClientLibraryPreset;
+use super::cluster_policies::in_cluster;
+use super::neutral::{no_capa, retry};
+use super::sentinels::QUERY_BEFORE_CONNECT;
+use crate::policy::{
+    Backoff, DialBreaker, DialRound, ErrorAction, KeepalivePolicy, Policy, RefreshPolicy,
+    RefreshTrigger, SelfRedirectAction, SentinelPolicy, SubscriptionHandling,
+};
+use rebound_engine::Duration;
+
+pub(super) const STANDALONE: ClientLibraryPreset = ClientLibraryPreset {
+    name: "go-redis",
+    aliases: &[],
+    id: "P6",
+    represents: "go-redis: no capability; transient errors are retried three times at the same \
+                 address, READONLY on a new connection",
+    source: "redis/go-redis v9.22.0",
+    release: Some("go-redis 9.22.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "options.go:485-498: dial_timeout dial_attempts",
+        "options.go:518-525: command_timeout",
+        "options.go:547-552: timeout_resends",
+        "internal/internal.go:8-29: resend_delay dial_backoff",
+        "internal/pool/pool.go:687-834: dial_round dial_breaker on_disconnect unsent_timeout",
+        "internal/pool/pool.go:522, 1999: warm_up notices_close",
+        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "error.go:84-228: on_timeout",
+        "redis.go:845: readonly",
+        "pubsub.go:122, 758-769: resubscribe subscriber_redial",
+        "options.go:608-613: keepalive",
+    ],
+    build: current,
+};
+
+pub(super) const SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
+    name: "go-redis-sentinel",
+    id: "S4",
+    represents: "go-redis with Sentinel: each dial asks, and +switch-master closes connections to \
+                 the old primary",
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "sentinel.go:961-1015: sentinel.ask sentinel.check_role",
+        "sentinel.go:647-676: sentinel.each_connection",
+        "sentinel.go:1177-1258: sentinel.on_switch",
+        "options.go:485-498: dial_timeout dial_attempts",
+        "options.go:518-525: command_timeout",
+        "options.go:547-552: timeout_resends",
+        "internal/internal.go:8-29: resend_delay dial_backoff",
+        "internal/pool/pool.go:687-834: dial_round dial_breaker on_disconnect unsent_timeout",
+        "internal/pool/pool.go:522, 1999: warm_up notices_close",
+        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "error.go:84-228: on_timeout",
+        "redis.go:845: readonly",
+        "pubsub.go:122, 758-769: resubscribe subscriber_redial",
+        "options.go:608-613: keepalive",
+    ],
+    build: || with_sentinel(current()),
+    ..STANDALONE
+};
+
+pub(super) const CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
+    name: "go-redis-cluster",
+    id: "C4",
+    represents: "go-redis' ClusterClient: three redirects; they refresh its slot map at most \
+                 every 200 ms, and a dead node does not, so it may be 60 s old",
+    read: &[
+        "osscluster.go:213-217: max_redirects timeout_resends",
+        "osscluster.go:224-236: dial_timeout dial_attempts",
+        "osscluster.go:249-254: command_timeout",
+        "osscluster.go:265-276: resend_delay dial_backoff",
+        "osscluster.go:290-291: cluster.every",
+        "osscluster.go:1293-1392: redirect redirect_delay on_readonly on_transient on_loading",
+        "osscluster.go:1293-1392: on_masterdown on_noreplicas cluster.moved_corrects",
+        "osscluster.go:1293-1392: cluster.on_moved cluster.on_ask cluster.on_trouble",
+        "osscluster.go:1293-1392: cluster.trouble cluster.on_tryagain cluster.on_clusterdown",
+        "osscluster.go:1293-1392: redirect_deadline",
+        "osscluster.go:1573: cluster.ask",
+        "osscluster.go:1769, 2106, 2232: follow_pipelines follow_transactions",
+        "osscluster.go:2796-2830, which sends COMMAND: cluster.ask_at_start",
+        "osscluster.go:2915-2931: cluster.send_to cluster.read_from readonly",
+        "internal/pool/pool.go:687-834: dial_round dial_breaker unsent_timeout",
+        "internal/pool/pool.go:522, 1999: warm_up notices_close",
+        "error.go:188-228: cluster.own_address on_timeout linger",
+        "pubsub.go:74-156, 758-769: resubscribe subscriber_redial cluster.subscriptions",
+        "options.go:608-613: keepalive",
+    ],
+    build: || {
+        cluster(
+            current(),
+            Duration::secs(60),
+            SubscriptionHandling::Unchecked,
+        )
+    },
+    ..STANDALONE
+};
+
+/// The standalone and the Sentinel client of 9.17 share these citations.
+macro_rules! citations_9_17 {
+    ($($more:literal),*) => {
+        &[
+            "no CLIENT CAPA in its source: capa",
+            "options.go:287-299: dial_timeout dial_attempts",
+            "options.go:318: command_timeout",
+            "options.go:343-355: timeout_resends resend_delay dial_backoff",
+            "options.go:397: keepalive",
+            "options.go (Options): readonly warm_up",
+            "internal/pool/pool.go:365-426: dial_round dial_breaker on_disconnect unsent_timeout",
+            "internal/pool/pool.go (isHealthyConn): notices_close",
+            "error.go:79-150: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+            "error.go (isBadConn): on_timeout",
+            "pubsub.go (conn, initMsgChan): resubscribe subscriber_redial",
+            $($more),*
+        ]
+    };
+}
+
+pub(super) const STANDALONE_9_17: ClientLibraryPreset = ClientLibraryPreset {
+    name: "go-redis-9.17",
+    represents: "go-redis 9.17: a reply timeout of 3 s, and NOREPLICAS is not retried",
+    source: "redis/go-redis v9.17.2",
+    release: Some("go-redis 9.17.2"),
+    read: citations_9_17!(),
+    build: release_9_17,
+    ..STANDALONE
+};
+
+pub(super) const SENTINEL_9_17: ClientLibraryPreset = ClientLibraryPreset {
+    name: "go-redis-9.17-sentinel",
+    id: "S4",
+    represents: "go-redis 9.17 with Sentinel",
+    read: citations_9_17!(
+        "sentinel.go (MasterAddr): sentinel.ask sentinel.check_role",
+        "sentinel.go (masterReplicaDialer): sentinel.each_connection",
+        "sentinel.go (listen): sentinel.on_switch"
+    ),
+    build: || with_sentinel(release_9_17()),
+    ..STANDALONE_9_17
+};
+
+pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
+    name: "go-redis-9.17-cluster",
+    id: "C4",
+    represents: "go-redis 9.17's ClusterClient: its slot map may be 10 s old, and it renews a \
+                 subscription to a shard channel at a random node (issue 3806, fixed in 9.20)",
+    read: &[
+        "osscluster.go:158-201: max_redirects timeout_resends command_timeout resend_delay",
+        "osscluster.go:158-201: dial_backoff",
+        "osscluster.go:989: cluster.every",
+        "osscluster.go (process): redirect redirect_delay redirect_deadline on_readonly",
+        "osscluster.go (process): cluster.moved_corrects cluster.on_moved cluster.on_ask",
+        "osscluster.go (process): cluster.on_trouble cluster.trouble",
+        "osscluster.go (loadState): cluster.ask",
+        "osscluster.go:1373, 1584: follow_pipelines follow_transactions",
+        "osscluster.go (cmdNode): cluster.send_to cluster.read_from readonly",
+        "options.go:287-293: dial_timeout dial_attempts",
+        "options.go:397: keepalive",
+        "options.go (Options): warm_up",
+        "internal/pool/pool.go:365-426: dial_round dial_breaker unsent_timeout",
+        "internal/pool/pool.go (isHealthyConn): notices_close",
+        "error.go:79-150: on_transient on_loading on_masterdown on_noreplicas",
+        "error.go:79-150: cluster.on_tryagain cluster.on_clusterdown",
+        "error.go (isBadConn): cluster.own_address on_timeout linger",
+        "pubsub.go:71-102; osscluster.go:1881: resubscribe subscriber_redial cluster.subscriptions",
+    ],
+    build: || {
+        let subscriptions = SubscriptionHandling::UncheckedAnyNode;
+        let mut policy = cluster(release_9_17(), Duration::secs(10), subscriptions);
+        if let Some(cluster) = &mut policy.cluster {
+            // This release sends `COMMAND` only if it reads from replicas.
+            cluster.ask_at_start = 0;
+        }
+        policy
+    },
+    ..STANDALONE_9_17
+};
+
+/// The application's number of processors. A pool has ten connections for each, or five in a
+/// cluster, and its breaker opens after as many failed rounds.
+const PROCESSORS: u32 = 2;
+
+const fn breaker(after: u32) -> DialBreaker {
+    DialBreaker {
+        after,
+        probe_every: Duration::secs(1),
+    }
+}
+
+/// Returns the client whose retry n, counted from 1, waits `low` plus up to `low` × 2^n, at most
+/// `cap`. The model's waits have nearly the same mean. Each of the four attempts is a round of
+/// five dials, `pause` apart.
+fn standalone(low: Duration, cap: Duration, pause: Duration) -> Policy {
+    let backoff = Backoff {
+        low,
+        ..Backoff::capped(Duration(low.as_nanos() * 5 / 2), cap)
+    };
+    let retry = retry(3, backoff);
+    Policy {
+        dial_backoff: backoff,
+        dial_attempts: Some(20),
+        dial_round: Some(DialRound { dials: 5, pause }),
+        dial_breaker: Some(breaker(10 * PROCESSORS)),
+        resend_delay: backoff,
+        on_readonly: ErrorAction::Reconnect {
+            attempts: 3,
+            backoff,
+        },
+        on_loading: Some(retry),
+        on_masterdown: Some(retry),
+        on_noreplicas: retry,
+        resubscribe: true,
+        subscriber_redial: Some(Duration::millis(100)),
+        ..no_capa()
+    }
+}
+
+fn current() -> Policy {
+    let millis = Duration::millis;
+    Policy {
+        keepalive: Some(KeepalivePolicy::from_secs(30, 5, 3)),
+        ..standalone(millis(10), millis(1_000), millis(100))
+    }
+}
+
+/// This release also waits 100 ms after the last dial of a round. The model's four pauses are
+/// longer instead.
+fn release_9_17() -> Policy {
+    let millis = Duration::millis;
+    Policy {
+        // The interval and the count are Go's defaults (`net/dial.go`).
+        keepalive: Some(KeepalivePolicy::from_secs(300, 15, 9)),
+        command_timeout: Some(Duration::secs(3)),
+        on_noreplicas: ErrorAction::Surface,
+        ..standalone(millis(8), millis(512), millis(125))
+    }
+}
+
+fn with_sentinel(alone: Policy) -> Policy {
+    Policy {
+        sentinel: Some(SentinelPolicy {
+            on_switch: Some(Duration::ZERO),
+            ..QUERY_BEFORE_CONNECT
+        }),
+        ..alone
+    }
+}
+
+/// Redirects and errors share the library's three retries; the model counts them separately. The
+/// library refreshes a slot map that is used when older than `max_age`; the model refreshes at that
+/// interval.
+fn cluster(alone: Policy, max_age: Duration, subscriptions: SubscriptionHandling) -> Policy {
+    let again = retry(3, alone.resend_delay);
+    let lazily = RefreshPolicy::AtMostEvery(Duration::millis(200));
+    Policy {
+        max_redirects: Some(3),
+        dial_breaker: Some(breaker(5 * PROCESSORS)),
+        ..in_cluster(alone, |cluster| {
+            cluster.moved_corrects = false;
+            cluster.on_moved = lazily;
+            cluster.on_ask = lazily;
+            cluster.on_trouble = lazily;
+            cluster.trouble = vec![RefreshTrigger::Readonly];
+            cluster.every = Some(max_age);
+            cluster.ask_at_start = 1;
+            cluster.own_address = SelfRedirectAction::Reconnect;
+            cluster.on_tryagain = again;
+            cluster.on_clusterdown = again;
+            cluster.subscriptions = subscriptions;
+        })
+    }
+}
