@@ -18,7 +18,12 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 PYTHON = "target/python/bin/python"
 VALKEY_PY = f"{PYTHON} python/valkey_py.py"
-JAVA = "java -XX:TieredStopAtLevel=1 -cp target/java:target/java/*"
+# The scenario's clock runs while the JVM loads classes, so these options shorten its start.
+JAVA = (
+    "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions"
+    " -XX:-BytecodeVerificationRemote -cp target/java:target/java/*"
+)
+JAVA_START_MS = 5000
 
 SEEDS = range(1, 21)
 COUNT_TOLERANCE = 0.25
@@ -46,11 +51,13 @@ LIBRARIES = [
     Library("fred", "fred", ALL, "target/debug/fred"),
     Library("hiredis", "hiredis", [STANDALONE], "target/hiredis"),
 ]
-# These join the trial once they are built by hand, as README.md describes.
+# These join the trial once they are built, as README.md describes.
 OPTIONAL = {
+    "target/go-redis-9.17": Library("go-redis 9.17", "go-redis-9.17", ALL, "target/go-redis-9.17"),
     "target/go-redis": Library("go-redis", "go-redis", ALL, "target/go-redis"),
     "target/valkey-go": Library("valkey-go", "valkey-go", ALL, "target/valkey-go"),
     "target/java/JedisExample.class": Library("jedis", "jedis", ALL, f"{JAVA} JedisExample"),
+    "target/java/LettuceExample.class": Library("lettuce", "lettuce", ALL, f"{JAVA} LettuceExample"),
 }
 
 # A variant of a scenario has a name, and replaces some of the scenario's fields.
@@ -101,6 +108,21 @@ CRASHES = [
 ]
 
 
+def postpone(scenario: dict, delay_ms: int) -> None:
+    """Moves a scenario's timed steps and its phases, so that a slow library is ready for them."""
+
+    def later(time: str) -> str:
+        ms = float(time[:-2]) if time.endswith("ms") else 1000 * float(time.removesuffix("s"))
+        return f"{round(ms) + delay_ms}ms"
+
+    scenario["timeline"] = [
+        step | {"at": later(step["at"])} if "at" in step else step for step in scenario["timeline"]
+    ]
+    scenario["phases"].setdefault("faults_until", "5s")
+    for phase in scenario["phases"].keys() & {"faults_until", "load_until"}:
+        scenario["phases"][phase] = later(scenario["phases"][phase])
+
+
 class Failed(Exception):
     """A run gave no result."""
 
@@ -113,6 +135,7 @@ class Case:
     library: Library
     failover: Failover
     preset: str
+    observations: Path | None = None
 
     def __str__(self):
         failover = self.failover
@@ -131,14 +154,19 @@ class Case:
             "workload": {"keys": 1000, "mix": {"get": 1, "set": int(writes)}},
         }
         changes = {"behaviour": self.failover.behaviour, "clients": [client]}
-        return json.loads(path.read_text()) | self.failover.changes | changes
+        scenario = json.loads(path.read_text()) | self.failover.changes | changes
+        # Lettuce's last command may wait for its timeout of 60 s.
+        scenario["phases"] = scenario.get("phases", {}) | {"settle_within": "70s"}
+        if self.library.command.startswith(JAVA):
+            postpone(scenario, JAVA_START_MS)
+        return scenario
 
     def rebound(self, command, seed, *options):
         with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
             print(json.dumps(self.scenario()), file=file, flush=True)
             words = [self.program, command, file.name, f"--seed={seed}", "--format=json", *options]
             try:
-                ended = subprocess.run(words, cwd=HERE, capture_output=True, text=True, timeout=90)
+                ended = subprocess.run(words, cwd=HERE, capture_output=True, text=True, timeout=150)
             except subprocess.TimeoutExpired as error:
                 raise Failed(f"`rebound {command}` did not end") from error
         if ended.returncode not in (0, 1, 3):  # clean, flagged, inconclusive
@@ -155,13 +183,30 @@ class Case:
         outage = longest_outage(events)
         return figures(run["hops"]["total"], run["errors"], connections, round(outage / 1e6))
 
-    def run_library(self, seed):
-        """The figures, and what `serve` got wrong."""
-        ended = self.rebound("serve", seed, "--", *self.library.command.split())
+    def observe(self, seed: int) -> dict:
+        """Runs the library, unless this run is among the stored observations."""
+        if self.observations is None:
+            return self.serve(seed)
+        name = re.sub(r"\W+", "-", f"{self} {seed}")
+        file = self.observations / f"{name}.json"
+        if not file.exists():
+            self.observations.mkdir(parents=True, exist_ok=True)
+            session = file.with_suffix(".session").resolve()
+            file.write_text(json.dumps(self.serve(seed, f"--record={session}")))
+        return json.loads(file.read_text())
+
+    def serve(self, seed: int, *options: str) -> dict:
+        """The reports of the application and of `serve` on one run of the library."""
+        ended = self.rebound("serve", seed, *options, "--", *self.library.command.split())
         line = re.search(r'^\{.*"outage_ms".*\}$', ended.stderr, re.MULTILINE)
         if not line:
             raise Failed(f"the example printed no result: {ended.stderr!r}")
-        seen, wire = json.loads(line[0]), json.loads(ended.stdout)
+        return {"application": json.loads(line[0]), "serve": json.loads(ended.stdout)}
+
+    def run_library(self, seed):
+        """The figures, and what `serve` got wrong."""
+        observed = self.observe(seed)
+        seen, wire = observed["application"], observed["serve"]
         connections = sum(client["connections"] for client in wire["clients"])
         # `serve` cannot infer a hop to a dead node, so count the redirects that did not surface.
         hops = followed(seen, wire) if self.failover in CRASHES else wire["run"]["hops"]["total"]
@@ -274,6 +319,7 @@ def parse_arguments():
     add("--crashes", action="store_true", help="run crashes instead of planned failovers")
     add("--only", default="", metavar="REGEX", help="run the cases whose row matches")
     add("--preset", metavar="NAME", help="compare with this preset instead of the library's own")
+    add("--observations", type=Path, metavar="DIR", help="store the libraries' runs, and reuse them")
     add("--repeat", type=int, default=1, metavar="K", help="run K rounds, with seeds 1 to K")
     add("--tries", type=int, default=3, metavar="K", help="run a case that differs up to K times")
     add("--jobs", type=int, default=8, metavar="N", help="run N cases at once")
@@ -288,9 +334,12 @@ def main():
         if (HERE / built).exists():
             libraries.append(library)
         else:
-            print(f"{library.name} is left out: {built} has not been built.")
+            print(f"!! SKIPPED {library.name}: {built} has not been built (see README.md)")
     cases = [
-        Case(program, library, failover, options.preset or library.preset + failover.mode)
+        Case(
+            program, library, failover, options.preset or library.preset + failover.mode,
+            options.observations,
+        )
         for library in libraries
         for failover in (CRASHES if options.crashes else PLANNED)
         if failover.mode in library.modes

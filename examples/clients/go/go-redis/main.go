@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"errors"
+	"runtime"
 
 	"github.com/redis/go-redis/v9"
 
@@ -29,6 +30,8 @@ func connect() redis.UniversalClient {
 }
 
 func main() {
+	// The pool size, and with it the dial breaker, depends on the number of processors.
+	runtime.GOMAXPROCS(2)
 	ctx, client := context.Background(), connect()
 	defer client.Close()
 	application.Run(
