@@ -2,6 +2,7 @@
 
 pub mod ci;
 pub mod diagram;
+mod focus;
 pub mod html;
 pub mod report;
 pub mod text;

@@ -1,4 +1,5 @@
 //! Integration tests of stories.
 
 mod allocations;
+mod large_cluster;
 mod sentences;

@@ -12,8 +12,8 @@ use clap::{ArgGroup, Args};
 use rebound_batch::verify::RunSpec;
 
 use rebound_sim::results::RunReport;
-use rebound_sim::trace::Record;
-use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
+use rebound_sim::trace::{Record, Sink};
+use rebound_view::{ClusterFocus, LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
 use crate::arguments::{SeededRunArguments, WindowArguments, one_of};
 use crate::commands::cause;
@@ -100,19 +100,29 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let is_chosen = arguments.all || !arguments.client.is_empty();
     if is_chosen && !drawn && !arguments.state {
         let compare = case.reproduce_ahead();
-        return print_story(arguments, &case, &filter, out, |printed| {
+        return print_story(arguments, &case, (&filter, None), out, |printed| {
             Ok(compare(printed)?)
         });
     }
-    let mut troubled = AffectedClientTracker::default();
-    let report = out.with_spinner(&case.title(), || case.run(&mut troubled))?;
+    let mut first = FirstPassSink {
+        troubled: AffectedClientTracker::default(),
+        focus: ClusterFocus::new(&case.plan),
+    };
+    let report = out.with_spinner(&case.title(), || case.run(&mut first))?;
+    let FirstPassSink {
+        troubled,
+        mut focus,
+    } = first;
+    if let Some(focus) = &mut focus {
+        focus.rank(&report);
+    }
     if arguments.state {
         if drawn {
             return Err(Failure::usage(
                 "--state has text and JSON output: leave out --format, or --state",
             ));
         }
-        state::show(&case, &report, &filter, out)?;
+        state::show(&case, &report, (&filter, focus.as_ref()), out)?;
         return Ok(report.verdict.into());
     }
     if !is_chosen {
@@ -128,19 +138,38 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             ascii: arguments.ascii,
             limit: arguments.limit,
         };
-        diagram::print(&case, filter, &report, drawing, out)?;
+        diagram::print(&case, (filter, focus.as_ref()), &report, drawing, out)?;
         return Ok(report.verdict.into());
     }
-    print_story(arguments, &case, &filter, out, |printed| {
-        check_identical(case.seed, &report, printed)
-    })
+    print_story(
+        arguments,
+        &case,
+        (&filter, focus.as_ref()),
+        out,
+        |printed| check_identical(case.seed, &report, printed),
+    )
+}
+
+/// A sink that chooses the client and the shards to show.
+struct FirstPassSink {
+    troubled: AffectedClientTracker,
+    focus: Option<ClusterFocus>,
+}
+
+impl Sink for FirstPassSink {
+    fn record(&mut self, record: &Record) {
+        self.troubled.record(record);
+        if let Some(focus) = &mut self.focus {
+            focus.record(record);
+        }
+    }
 }
 
 /// Executes the run and prints its story. `verify` compares the result with the other run's.
 fn print_story(
     arguments: &Arguments,
     case: &RunSpec,
-    filter: &StoryFilter,
+    (filter, focus): (&StoryFilter, Option<&ClusterFocus>),
     out: &mut Output,
     verify: impl FnOnce(&RunReport) -> Result<(), Failure>,
 ) -> Result<Exit, Failure> {
@@ -159,8 +188,11 @@ fn print_story(
         failure: None,
         out,
     };
-    let mut sink = StorySink::new(&case.plan, case.behaviour, filter.clone(), printer);
+    let mut sink =
+        StorySink::with_focus(&case.plan, case.behaviour, filter.clone(), focus, printer);
     let report = case.run(&mut sink);
+    let summarized = sink.focus().filter(|_| filter.nodes.is_none());
+    let summarized = summarized.map(ClusterFocus::name_others);
     let mut printer = if report.is_ok() {
         let mut printer = sink.finish();
         printer.print_marks(u64::MAX);
@@ -175,7 +207,13 @@ fn print_story(
     }
     verify(&report)?;
     if !out.json_wanted() && !out.quiet() {
-        let text = footer(out, &report, printed, omitted);
+        let mut text = footer(out, &report, printed, omitted);
+        if let Some(others) = summarized {
+            text += &wrap(
+                &format!("{others} are summarized: --node NAME shows one."),
+                "",
+            );
+        }
         out.text(&text)?;
     }
     Ok(report.verdict.into())

@@ -6,7 +6,9 @@ use rebound_engine::Time;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::trace::{Record, Sink};
-use rebound_view::{ClientState, NodeState, RunState, StateReport, StoryFilter};
+use rebound_view::{
+    ClientState, ClusterFocus, NodeState, RunState, StateReport, StoryFilter, join_or_count,
+};
 
 use crate::exit::{Failure, check_identical};
 use crate::output::{Output, Style};
@@ -23,7 +25,7 @@ use rebound_batch::verify::RunSpec;
 pub fn show(
     case: &RunSpec,
     report: &RunReport,
-    filter: &StoryFilter,
+    (filter, focus): (&StoryFilter, Option<&ClusterFocus>),
     out: &mut Output,
 ) -> Result<(), Failure> {
     let mut sink = StateSink {
@@ -46,7 +48,16 @@ pub fn show(
         let names: Vec<_> = nodes.iter().map(|node| case.names().node(*node)).collect();
         state.nodes.retain(|node| names.contains(&&*node.node));
     }
-    out.report(&state, |out| text(out, &state, report, chosen.is_empty()))
+    let mut summary = None;
+    if let Some(focus) = focus.filter(|_| filter.nodes.is_none() && !out.json_wanted()) {
+        let nodes = focus.nodes().iter();
+        state.nodes = nodes.map(|node| sink.run.node_state(*node)).collect();
+        let (others, roles) = (focus.name_others(), focus.describe_others(&sink.run));
+        summary = Some(format!("{others}: {roles}; --node NAME shows one\n"));
+    }
+    out.report(&state, |out| {
+        text(out, &state, report, chosen.is_empty()) + summary.as_deref().unwrap_or_default()
+    })
 }
 
 /// Applies the records before `until` to `run`.
@@ -125,7 +136,7 @@ fn summarize_clients(others: &[&ClientState], none_listed: bool) -> String {
         open += client.open.len() as u64;
         match client.connected_to.as_slice() {
             [] => disconnected += 1,
-            nodes => *by_nodes.entry(nodes.join(" and ")).or_default() += 1,
+            nodes => *by_nodes.entry(join_or_count(nodes, " and ")).or_default() += 1,
         }
     }
     let mut parts: Vec<String> = by_nodes

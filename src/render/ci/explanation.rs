@@ -9,12 +9,13 @@ use rebound_batch::verify::RunSpec;
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::scenario::{Plan, escape, replay_command};
 use rebound_sim::sentinel::SentinelEvent;
-use rebound_sim::trace::{Event, FaultKind, NoTrace, Record};
+use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{Behaviour, ClusterEvent, ServerEvent};
 use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
 use super::json_path;
 use super::location::SourceLocation;
+use crate::render::focus;
 use crate::render::text::format::{affected_suffix, grouped, instant};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
@@ -75,7 +76,7 @@ impl Reproducer {
     /// If the model panics.
     pub fn explain(&self) -> Result<Option<FindingExplanation>, Error> {
         let case = RunSpec::new(Arc::clone(&self.plan), self.behaviour, self.seed);
-        let report = case.run(&mut NoTrace)?;
+        let (report, focus) = focus::run(&case)?;
         let rank = |finding: &Finding| self.checks.iter().position(|one| *one == finding.check);
         let findings = report.worst_first().into_iter();
         let findings = findings.filter(|finding| rank(finding).is_some());
@@ -97,7 +98,8 @@ impl Reproducer {
             plan: &self.plan,
             steps: Vec::new(),
         };
-        let mut sink = StorySink::new(&self.plan, self.behaviour, filter, picker);
+        let mut sink =
+            StorySink::with_focus(&self.plan, self.behaviour, filter, focus.as_ref(), picker);
         case.run(&mut sink)?;
         Ok(Some(sink.finish().into_explanation()))
     }

@@ -10,8 +10,8 @@ use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{GateVerdict, ServerEvent};
-use rebound_view::StoryFilter;
 use rebound_view::diagram::{Diagram, DiagramBuilder};
+use rebound_view::{ClusterFocus, StoryFilter};
 
 use crate::exit::{Failure, check_identical};
 use crate::output::Output;
@@ -40,12 +40,17 @@ const DEFAULT_SVG_ROWS: usize = 1_000;
 /// Fails if the two runs differ, or if the diagram does not fit its width.
 pub fn print(
     case: &RunSpec,
-    filter: StoryFilter,
+    (filter, focus): (StoryFilter, Option<&ClusterFocus>),
     first: &RunReport,
     options: DiagramOptions,
     out: &mut Output,
 ) -> Result<(), Failure> {
-    let mut builder = DiagramBuilder::new(&case.plan, case.behaviour, filter);
+    let mut focus = focus.cloned();
+    if let (Some(focus), OutputFormat::Text) = (&mut focus, out.format()) {
+        focus.narrow(text::max_nodes(&options, case.names().width()));
+    }
+    let mut builder =
+        DiagramBuilder::with_focus(&case.plan, case.behaviour, filter, focus.as_ref());
     let again = out.with_spinner(&case.title(), || case.run(&mut builder))?;
     check_identical(case.seed, first, &again)?;
     let limit = options
@@ -75,12 +80,12 @@ pub fn print(
 /// Fails if the model panics.
 pub fn story_svg(
     case: &RunSpec,
-    client: Option<ClientId>,
+    (client, focus): (Option<ClientId>, Option<&ClusterFocus>),
     report: &RunReport,
     rows: usize,
 ) -> Result<(String, usize), Failure> {
     let filter = StoryFilter::story(client.into_iter().collect());
-    let mut builder = DiagramBuilder::new(&case.plan, case.behaviour, filter);
+    let mut builder = DiagramBuilder::with_focus(&case.plan, case.behaviour, filter, focus);
     case.run(&mut builder)?;
     let diagram = builder.finish(report, Some(rows));
     Ok((svg::render(&diagram), diagram.columns.len()))

@@ -75,11 +75,7 @@ pub fn render(
     options: &DiagramOptions,
     out: &Output,
 ) -> Result<String, Failure> {
-    let width = options
-        .width
-        .map(usize::from)
-        .or_else(width::terminal)
-        .unwrap_or(DEFAULT_WIDTH);
+    let width = available_width(options);
     if diagram.rows.is_empty() {
         return Ok(format!("{}\n\nnothing to draw\n", diagram.title));
     }
@@ -159,6 +155,19 @@ impl StyledCellLine {
         }
         text + "\n"
     }
+}
+
+fn available_width(options: &DiagramOptions) -> usize {
+    let given = options.width.map(usize::from);
+    given.or_else(width::terminal).unwrap_or(DEFAULT_WIDTH)
+}
+
+/// Returns the number of nodes that fit beside the times, a client and the column of other nodes,
+/// if names have `name_width` characters.
+pub fn max_nodes(options: &DiagramOptions, name_width: usize) -> usize {
+    const TIMES: usize = 13;
+    let columns = available_width(options).saturating_sub(TIMES) / (name_width + 3).max(GAP.0);
+    columns.saturating_sub(2).max(2)
 }
 
 /// The horizontal positions of the columns.

@@ -265,8 +265,10 @@ pub fn writes(writes: &WriteCounts) -> String {
     )
 }
 
-/// Formats each replica's resyncs, such as `b: 2 partial, 1 full (other-history)`.
+/// Formats each replica's resyncs, such as `b: 2 partial, 1 full (other-history)`, or the totals
+/// of a large cluster.
 pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
+    const MAX_REPLICAS: usize = 16;
     let mut each = resyncs.iter().map(|(node, resyncs)| {
         let mut parts = Vec::new();
         if resyncs.partial > 0 {
@@ -280,6 +282,15 @@ pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
     });
     if resyncs.is_empty() {
         "none".to_owned()
+    } else if resyncs.len() > MAX_REPLICAS {
+        let partial = resyncs.values().map(|it| it.partial).sum();
+        let full = resyncs.values().map(ResyncCounts::full).sum();
+        format!(
+            "{}: {} partial, {} full (--format json lists each)",
+            count(resyncs.len() as u64, "node"),
+            grouped(partial),
+            grouped(full)
+        )
     } else {
         each.join("; ")
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ratatui::text::Line;
 use rebound_sim::client::ClientId;
 use rebound_sim::valkey::NodeId;
-use rebound_view::{ChangedHost, NodeState, RunState};
+use rebound_view::{ChangedHost, NodeState, RunState, join_or_count};
 use textwrap::core::display_width;
 
 use super::app::TuiApp;
@@ -28,20 +28,27 @@ pub enum NodeDetail {
     Brief,
 }
 
-/// Renders the lines of each node.
+/// Renders the lines of each node. A large cluster has the nodes in focus and a summary of the
+/// others, and lists those only once the user scrolls.
 pub fn nodes(
     app: &TuiApp<'_>,
     now: &RunState,
     (detail, width): (NodeDetail, usize),
 ) -> Vec<Vec<Line<'static>>> {
     let names = app.recording.names;
-    let all = (0..names.nodes() as u16).map(NodeId);
+    let focus = app.recording.focus();
+    let mut all = focus.map_or(Vec::new(), |focus| focus.nodes().to_vec());
+    let in_focus = all.len();
+    if focus.is_none() || app.first_node > 0 {
+        let is_other = |node: &NodeId| focus.is_none_or(|focus| !focus.contains(*node));
+        all.extend((0..names.nodes() as u16).map(NodeId).filter(is_other));
+    }
     let indent = all
-        .clone()
-        .map(|node| display_width(names.node(node)))
+        .iter()
+        .map(|node| display_width(names.node(*node)))
         .max();
     let indent = indent.unwrap_or(0).min(width / 3) + 2;
-    all.map(|node| {
+    let lines = all.into_iter().map(|node| {
         let state = now.node_state(node);
         let changed = now.changed().contains(&ChangedHost::Node(node));
         let name = format!("{}{}", state.node, if changed { "*" } else { "" });
@@ -56,8 +63,17 @@ pub fn nodes(
             }
             NodeDetail::Brief => vec![brief_line(name, &state).truncate(width)],
         }
-    })
-    .collect()
+    });
+    let mut lines: Vec<_> = lines.collect();
+    if let Some(focus) = focus {
+        let (others, roles) = (focus.name_others(), focus.describe_others(now));
+        let summary = format!("{others} (] lists them): {roles}");
+        lines.insert(
+            in_focus,
+            vec![StyledText::new(SemanticTextStyle::Faint, summary).truncate(width)],
+        );
+    }
+    lines
 }
 
 fn brief_line(mut text: StyledText, state: &NodeState) -> StyledText {
@@ -201,7 +217,7 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
         bounced += u64::from(state.open.iter().any(|open| open.bounces > 0));
         let position = match state.connected_to.as_slice() {
             [] => "unconnected".to_owned(),
-            nodes => format!("at {}", nodes.join("+")),
+            nodes => format!("at {}", join_or_count(nodes, "+")),
         };
         *places.entry(position).or_default() += 1;
     }

@@ -10,7 +10,9 @@ use rebound_sim::results::{Finding, RunReport};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{Role, ServerEvent};
-use rebound_view::{RunState, Story, StoryFilter, StoryLine};
+use rebound_view::{
+    ClusterFocus, FocusedStory, RunState, Story, StoryFilter, StoryLine, is_routine_bus_event,
+};
 
 use super::cursor::{CursorPosition, SeekDirection};
 use super::findings::LocatedFinding;
@@ -18,7 +20,7 @@ use super::overview::{RunOverviewBar, TimeSpan};
 use crate::exit::Failure;
 use rebound_batch::verify::RunSpec;
 
-/// Records between two checkpoints, per hundred clients. More clients make a checkpoint larger.
+/// Records between two checkpoints, per hundred clients or 16 nodes, which make a checkpoint larger.
 const CHECKPOINT_INTERVAL: usize = 1_024;
 
 /// The maximum number of records kept, about 300 MB.
@@ -81,7 +83,7 @@ impl<'a> Recording<'a> {
         let names = case.names();
         let mut store = RecordStore {
             window,
-            interval: CHECKPOINT_INTERVAL * (clients / 100).max(1),
+            interval: CHECKPOINT_INTERVAL * (clients / 100).max(names.nodes() / 16).max(1),
             limit,
             now: RunState::new(&case.plan, case.behaviour),
             checkpoints: Vec::new(),
@@ -90,8 +92,12 @@ impl<'a> Recording<'a> {
             before: 0,
             dropped: 0,
             overview: RunOverviewBar::default(),
+            focus: ClusterFocus::new(&case.plan),
         };
         let report = case.run(&mut store)?;
+        if let Some(focus) = &mut store.focus {
+            focus.rank(&report);
+        }
         if store.checkpoints.is_empty() {
             store.checkpoints.push(store.now.clone());
         }
@@ -111,6 +117,11 @@ impl<'a> Recording<'a> {
     #[must_use]
     pub fn with_marks(self, marks: Vec<StoryLine>) -> Recording<'a> {
         Recording { marks, ..self }
+    }
+
+    /// Returns the shards to show first, if the run has a large cluster.
+    pub fn focus(&self) -> Option<&ClusterFocus> {
+        self.store.focus.as_ref()
     }
 
     /// Returns the start of the recorded window.
@@ -230,8 +241,8 @@ impl<'a> Recording<'a> {
     /// Returns the condensed story, with the commands of `client`.
     pub fn story(&self, client: Option<ClientId>) -> Vec<PositionedStoryLine> {
         let mut run = self.store.checkpoints[0].clone();
-        let mut story = Story::default();
         let filter = StoryFilter::story(client.into_iter().collect());
+        let mut story = FocusedStory::new(run.plan(), filter, self.focus());
         let mut placed: Vec<PositionedStoryLine> = Vec::new();
         let add =
             |lines: Vec<StoryLine>, placed: &mut Vec<PositionedStoryLine>, now: CursorPosition| {
@@ -251,16 +262,20 @@ impl<'a> Recording<'a> {
                     placed.push(PositionedStoryLine { position, line });
                 }
             };
+        // The lines that each record made due, with its position.
+        let mut batches: Vec<(CursorPosition, Vec<StoryLine>)> = Vec::new();
+        let mut collect = |line: &StoryLine, position| match batches.last_mut() {
+            Some((last, lines)) if *last == position => lines.push(line.clone()),
+            Some(_) | None => batches.push((position, vec![line.clone()])),
+        };
         for (position, record) in self.records().iter().enumerate() {
             run.observe(record);
-            let lines = story.render(&run, record, &filter);
-            add(lines, &mut placed, CursorPosition(position + 1));
+            story.render(&run, (record, CursorPosition(position + 1)), &mut collect);
         }
-        add(
-            story.finish(&run),
-            &mut placed,
-            CursorPosition(self.records().len()),
-        );
+        story.finish(&run, CursorPosition(self.records().len()), collect);
+        for (position, lines) in batches {
+            add(lines, &mut placed, position);
+        }
         for line in self.marks.iter().cloned() {
             let position = self
                 .at_time(Time(line.at_ns))
@@ -411,6 +426,7 @@ struct RecordStore {
     before: u64,
     dropped: u64,
     overview: RunOverviewBar,
+    focus: Option<ClusterFocus>,
 }
 
 impl Sink for RecordStore {
@@ -419,7 +435,10 @@ impl Sink for RecordStore {
     }
 
     fn record(&mut self, record: &Record) {
-        if record.at >= self.window.until {
+        if let Some(focus) = &mut self.focus {
+            focus.record(record);
+        }
+        if record.at >= self.window.until || is_routine_bus_event(self.now.plan(), &record.event) {
             return;
         }
         if self.records.len() >= self.limit {

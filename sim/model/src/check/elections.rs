@@ -1,7 +1,7 @@
 //! Sentences that explain why the elections of a shard produced no primary.
 
 use super::CheckState;
-use super::prose::{count_votes, join_with_and};
+use super::prose::{count_votes, join_nodes};
 use super::role_log::RoleTransition;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -88,7 +88,7 @@ impl ShardElections<'_> {
         let refused = if refused.is_empty() {
             String::new()
         } else {
-            format!(", refused by {}", join_with_and(&refused))
+            format!(", refused by {}", join_nodes(&refused))
         };
         format!("did not win the election of epoch {epoch}: {votes}{refused}")
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::elections::ShardElections;
 use super::event_kind::{EventKind, EventKinds};
-use super::prose::join_with_and;
+use super::prose::join_nodes;
 use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -201,7 +201,7 @@ impl NoPrimary {
         let nodes = outages.iter().filter_map(|outage| outage.idle);
         let mut names: Vec<&str> = nodes.map(|node| self.plan.node_name(node)).collect();
         names.dedup();
-        join_with_and(&names)
+        join_nodes(&names)
     }
 
     /// Describes the length of an outage and the events at its two ends.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::NodeAvailability;
-use super::prose::join_with_and;
+use super::prose::join_nodes;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::inspection::WaitReply;
 use crate::trace::Event;
@@ -87,7 +87,7 @@ impl OverstatedWait {
             others.len(),
             wait.key,
             wait.written_at,
-            join_with_and(&lacking)
+            join_nodes(&lacking)
         );
         let found = RawFinding::of_nodes(Cause::ReplicaLacksWrite, wait.at, why);
         Some(found.about(primary).during(wait.written_at, wait.at))

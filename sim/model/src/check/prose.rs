@@ -12,6 +12,18 @@ pub(super) fn join_with_and<S: AsRef<str>>(names: &[S]) -> String {
     }
 }
 
+/// Like [`join_with_and`], for one entry per node. More than eight become five and a count.
+pub(super) fn join_nodes<S: AsRef<str>>(entries: &[S]) -> String {
+    const MAX_LISTED: usize = 8;
+    const NAMED: usize = 5;
+    if entries.len() <= MAX_LISTED {
+        return join_with_and(entries);
+    }
+    let named: Vec<&str> = entries[..NAMED].iter().map(AsRef::as_ref).collect();
+    let others = entries.len() - NAMED;
+    format!("{} and {others} other nodes", named.join(", "))
+}
+
 pub(super) fn count_votes(votes: usize) -> String {
     match votes {
         0 => "no vote".to_owned(),
@@ -22,7 +34,14 @@ pub(super) fn count_votes(votes: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::join_with_and;
+    use super::{join_nodes, join_with_and};
+
+    #[test]
+    fn a_long_list_of_nodes_ends_in_a_count() {
+        let nodes: Vec<String> = (0..50).map(|n| format!("s{n}")).collect();
+        assert_eq!(join_nodes(&nodes[..8]), join_with_and(&nodes[..8]));
+        assert_eq!(join_nodes(&nodes), "s0, s1, s2, s3, s4 and 45 other nodes");
+    }
 
     #[test]
     fn the_last_two_are_joined_by_a_word() {

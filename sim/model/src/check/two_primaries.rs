@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::NodeAvailability;
-use super::prose::join_with_and;
+use super::prose::{join_nodes, join_with_and};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, CommandOutcome};
@@ -166,7 +166,7 @@ impl TwoPrimaries {
             };
             let why = format!(
                 "{} {how} for {lasted}, until {until}. {}",
-                join_with_and(&names),
+                join_nodes(&names),
                 self.describe_writes(all)
             );
             RawFinding::of_nodes(cause, *since, why)

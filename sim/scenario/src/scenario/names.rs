@@ -181,16 +181,24 @@ impl<'a> DisplayNames<'a> {
         self.plan.nodes.len()
     }
 
+    /// Lists the names of the nodes. Beyond 16, it gives the first few and the last.
+    fn list_nodes(&self) -> String {
+        let nodes: Vec<_> = self.plan.nodes.iter().map(|n| n.name.as_str()).collect();
+        match nodes[..] {
+            [.., last] if nodes.len() > 16 => format!("{}, … {last}", nodes[..6].join(", ")),
+            _ => nodes.join(", "),
+        }
+    }
+
     /// Looks up a node by name.
     ///
     /// # Errors
     /// A sentence that lists the nodes.
     pub fn node_named(&self, text: &str) -> Result<NodeId, String> {
         let index = self.plan.nodes.iter().position(|node| node.name == text);
-        index.map(|index| NodeId(index as u16)).ok_or_else(|| {
-            let nodes: Vec<_> = self.plan.nodes.iter().map(|n| n.name.as_str()).collect();
-            format!("no node \"{text}\": there are {}", nodes.join(", "))
-        })
+        index
+            .map(|index| NodeId(index as u16))
+            .ok_or_else(|| format!("no node \"{text}\": there are {}", self.list_nodes()))
     }
 
     /// Looks up a client by `group/number`, or by its number across all groups.

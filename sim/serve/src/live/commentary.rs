@@ -7,7 +7,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientId;
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Addr, Reply};
-use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
+use rebound_view::{FocusedStory, RunState, StoryFilter, StoryKind, StoryLine};
 
 use crate::bridge::RecordedSession;
 use crate::config::SessionConfig;
@@ -25,21 +25,21 @@ pub(super) type LineSink<'a> = Cell<Option<&'a dyn Fn(StoryLine)>>;
 /// A sink that reports node, operator and fault events, as `rebound replay` does.
 pub(super) struct ServerEventPrinter<'a> {
     run: RunState,
-    story: Story,
-    filter: StoryFilter,
+    story: FocusedStory<()>,
     line_sink: &'a LineSink<'a>,
 }
 
 impl<'a> ServerEventPrinter<'a> {
     pub(super) fn new(config: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
+        let plan = RecordedSession::empty_plan(config);
+        let filter = StoryFilter {
+            kinds: vec![StoryKind::Node, StoryKind::Operator, StoryKind::Fault],
+            from,
+            ..StoryFilter::story(vec![ClientId(0)])
+        };
         ServerEventPrinter {
-            run: RunState::new(&RecordedSession::empty_plan(config), config.behaviour),
-            story: Story::default(),
-            filter: StoryFilter {
-                kinds: vec![StoryKind::Node, StoryKind::Operator, StoryKind::Fault],
-                from,
-                ..StoryFilter::story(vec![ClientId(0)])
-            },
+            run: RunState::new(&plan, config.behaviour),
+            story: FocusedStory::new(&plan, filter, None),
             line_sink,
         }
     }
@@ -49,10 +49,7 @@ impl Sink for ServerEventPrinter<'_> {
     fn record(&mut self, record: &Record) {
         if let Some(tell) = self.line_sink.get() {
             self.run.observe(record);
-            self.story
-                .render(&self.run, record, &self.filter)
-                .into_iter()
-                .for_each(tell);
+            (self.story).render(&self.run, (record, ()), |line, ()| tell(line.clone()));
         }
     }
 }

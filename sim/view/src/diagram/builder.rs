@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::summaries::DiagramSummaries;
 use super::{ArrowOutcome, ArrowStyle, Diagram, HostStatus, NoteStyle, kinds, labels};
+use crate::focus::ClusterFocus;
 use crate::format;
 use crate::run::{ChangedHost, CommandView, ConnectAttemptId, NodeView, RunState, SentMessageId};
 use crate::story::{Story, StoryFilter, StoryKind};
@@ -101,6 +103,10 @@ pub struct DiagramBuilder {
     pub(super) entries: Vec<DiagramEntry>,
     /// Every status change of a node, with its time and [`DiagramEntry::order`].
     pub(super) lives: Vec<(NodeId, (Time, u64), HostStatus)>,
+    /// The latest status of each node.
+    statuses: Vec<HostStatus>,
+    /// `None` if every node is shown.
+    pub(super) summaries: Option<DiagramSummaries>,
     /// The commands that have ended. `finish` adds the open ones.
     pub(super) commands: BTreeMap<(ClientId, u32), CommandSummary>,
     /// The entry index of each message that is shown.
@@ -108,7 +114,7 @@ pub struct DiagramBuilder {
     /// The entry index of each pending connection attempt.
     dialled: BTreeMap<ConnectAttemptId, usize>,
     path_faults: Vec<PathFaultNote>,
-    order: u64,
+    pub(super) order: u64,
 }
 
 impl DiagramBuilder {
@@ -118,6 +124,20 @@ impl DiagramBuilder {
         behaviour: &'static Behaviour,
         filter: StoryFilter,
     ) -> DiagramBuilder {
+        DiagramBuilder::with_focus(plan, behaviour, filter, None)
+    }
+
+    /// Like [`new`](Self::new), with the focus that an earlier pass over a large cluster chose.
+    pub fn with_focus(
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        filter: StoryFilter,
+        focus: Option<&ClusterFocus>,
+    ) -> DiagramBuilder {
+        let focus = ClusterFocus::for_view(plan, filter.nodes.as_deref(), focus);
+        let summaries = focus
+            .filter(|_| filter.condensed)
+            .map(DiagramSummaries::new);
         let run = RunState::new(plan, behaviour);
         let is_detail = |kind: &StoryKind| *kind != StoryKind::Message;
         DiagramBuilder {
@@ -135,6 +155,8 @@ impl DiagramBuilder {
                 .nodes()
                 .map(|(id, node)| (id, (Time::ZERO, 0), status_of(node)))
                 .collect(),
+            statuses: run.nodes().map(|(_, node)| status_of(node)).collect(),
+            summaries,
             commands: BTreeMap::new(),
             sent: BTreeMap::new(),
             dialled: BTreeMap::new(),
@@ -148,6 +170,7 @@ impl DiagramBuilder {
     pub fn finish(mut self, report: &RunReport, limit: Option<usize>) -> Diagram {
         self.add_unfinished();
         self.add_findings(report);
+        self.add_summaries();
         super::rows::build(&self, report, limit)
     }
 
@@ -221,6 +244,7 @@ impl DiagramBuilder {
         if !self.filter.kinds.contains(&kind) {
             return None;
         }
+        let host = self.column_of(host);
         // A fault hits both a node and its cluster bus endpoint, but should be shown once.
         let again = self.entries.last().is_some_and(|last| match &last.what {
             DiagramEntryContent::Note {
@@ -279,8 +303,8 @@ impl DiagramBuilder {
             hops_before,
             routine: false,
             what: DiagramEntryContent::Arrow(PendingArrow {
-                from: self.run.names().role(from),
-                to: self.run.names().role(to),
+                from: self.column_of(self.run.names().role(from)),
+                to: self.column_of(self.run.names().role(to)),
                 sent,
                 sent_order: self.order,
                 fate: ArrowOutcome::UnderWay,
@@ -343,9 +367,7 @@ impl DiagramBuilder {
                 continue;
             };
             let now = status_of(self.run.node(node));
-            let mut before = self.lives.iter().rev();
-            let before = before.find(|(owner, ..)| *owner == node);
-            if before.is_none_or(|(_, _, life)| *life != now) {
+            if std::mem::replace(&mut self.statuses[usize::from(node.0)], now) != now {
                 self.lives.push((node, (self.run.at(), self.order), now));
             }
         }
@@ -372,7 +394,14 @@ impl Sink for DiagramBuilder {
 
     fn sent(&mut self, sending: &OutgoingMessage) {
         let (from, to) = (sending.from, sending.to);
-        let (flight, can_arrive) = self.run.sent(sending);
+        let Some((flight, can_arrive)) = self.run.sent(sending) else {
+            return;
+        };
+        if let Some(summaries) = &self.summaries
+            && (summaries.grouper).hides(&self.run, [from, to], &sending.message)
+        {
+            return;
+        }
         let (kind, routine) = kinds::of(&self.run, (from, to), sending.message);
         let client = self.run.client_at(from).or(self.run.client_at(to));
         let attempt = client.and_then(|client| self.attempt(client, sending.message));
@@ -409,6 +438,9 @@ impl Sink for DiagramBuilder {
         self.run.observe(record);
         self.update_statuses();
         self.mark_lost();
+        if self.summarize(record) {
+            return;
+        }
         let line = self
             .story
             .render(&self.run, record, &self.detail_filter)

@@ -2,6 +2,7 @@
 
 use super::builder::{DiagramBuilder, DiagramEntryContent};
 use super::row_folding::CondensedDiagramItem;
+use super::summaries::OTHER_NODES;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::HostRole;
 use rebound_sim::sentinel::SentinelId;
@@ -38,6 +39,7 @@ pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedDiagramItem]) 
                 || (few && wanted.is_none_or(|wanted| wanted.contains(node)))
         })
         .map(HostRole::Node)
+        .chain(shown.contains(&OTHER_NODES).then_some(OTHER_NODES))
         .collect();
     let mut clients: Vec<ClientId> = Vec::new();
     let mut sentinels: Vec<SentinelId> = Vec::new();

@@ -9,6 +9,7 @@ mod kinds;
 mod labels;
 mod row_folding;
 mod rows;
+mod summaries;
 #[cfg(test)]
 mod tests;
 

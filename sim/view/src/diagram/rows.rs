@@ -3,6 +3,7 @@
 use super::builder::{DiagramBuilder, DiagramEntryContent};
 use super::columns::columns;
 use super::row_folding::{CondensedDiagramItem, FoldedEntryGroup, condense, is_slow, shown_at};
+use super::summaries::OTHER_NODES;
 use super::{
     Arrow, ArrowOutcome, Column, Diagram, DiagramRowContent, FoldedDiagramRows, HostStatus, Note,
     Row,
@@ -153,6 +154,11 @@ fn folded(
 }
 
 fn column(builder: &DiagramBuilder, host: HostRole, drafts: &[UnsortedDiagramRow]) -> Column {
+    if host == OTHER_NODES {
+        // It has no single role, so it is drawn like a client.
+        let (name, lives) = ("others".to_owned(), vec![(0, HostStatus::Client)]);
+        return Column { name, lives };
+    }
     let name = match host {
         HostRole::Node(node) => builder.run.names().node(node).to_owned(),
         HostRole::Client(client) => builder.run.names().client(client),

@@ -1,5 +1,7 @@
 //! Descriptions of faults.
 
+use std::collections::BTreeSet;
+
 use super::join_names;
 use rebound_net::HostId;
 use rebound_sim::scenario::DisplayNames;
@@ -20,7 +22,7 @@ pub(crate) fn ends(names: DisplayNames<'_>, to: &[HostId]) -> String {
         ([], _) => join_names(&all),
         ([one], []) => names.end(*one),
         (_, []) => format!("{} on the cluster bus", join_names(&on_the_bus)),
-        (_, _) if on_the_bus.iter().all(|node| all.contains(node)) => {
+        (_, _) if BTreeSet::from_iter(&on_the_bus).is_subset(&all.iter().collect()) => {
             format!("{} (cluster bus, too)", join_names(&all))
         }
         (_, _) => format!(

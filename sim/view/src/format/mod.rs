@@ -43,6 +43,16 @@ pub(super) fn join_names(names: &[String]) -> String {
     }
 }
 
+/// Joins the names of nodes with `separator`, or counts them if there are more than eight.
+pub fn join_or_count(nodes: &[impl AsRef<str>], separator: &str) -> String {
+    const MAX_NAMED: usize = 8;
+    if nodes.len() > MAX_NAMED {
+        return count(nodes.len() as u64, "node");
+    }
+    let names: Vec<&str> = nodes.iter().map(AsRef::as_ref).collect();
+    names.join(separator)
+}
+
 /// Formats `1234567` as `1,234,567`.
 pub fn grouped(n: u64) -> String {
     let digits = n.to_string();
@@ -79,6 +89,7 @@ impl Describe for Reply {
             Reply::Queued => append!(text, "+QUEUED"),
             Reply::Nil => append!(text, "nil"),
             Reply::Int(n) => append!(text, ":", itoa::Buffer::new().format(n)),
+            Reply::Value(WriteId::NONE) => append!(text, "the operator's value"),
             Reply::Value(write) => append!(text, "the value of write ", write.0),
             Reply::Array(n) | Reply::Elements(ReplyValuesRef { count: n, .. }) => {
                 append!(text, "an array of ", u64::from(n))
@@ -403,6 +414,8 @@ mod tests {
                 error.describe(names),
                 "-READONLY You can't write against a read only replica."
             );
+            let value = Reply::Value(WriteId::NONE);
+            assert_eq!(value.describe(names), "the operator's value");
             assert_eq!(Reply::Int(3).describe(names), ":3");
         });
     }

@@ -133,13 +133,15 @@ impl ClusterMembershipView {
                 return true;
             }
         };
-        let before = self.flagged_by.iter().find(|(node, _)| *node == by);
-        if before.map(|(_, flag)| *flag) == flag {
-            return false;
+        let place = self.flagged_by.binary_search_by_key(&by, |(node, _)| *node);
+        match (place, flag) {
+            (Ok(index), Some(flag)) => {
+                return std::mem::replace(&mut self.flagged_by[index].1, flag) != flag;
+            }
+            (Ok(index), None) => _ = self.flagged_by.remove(index),
+            (Err(index), Some(flag)) => self.flagged_by.insert(index, (by, flag)),
+            (Err(_), None) => return false,
         }
-        self.flagged_by.retain(|(node, _)| *node != by);
-        self.flagged_by.extend(flag.map(|flag| (by, flag)));
-        self.flagged_by.sort_unstable_by_key(|(node, _)| *node);
         true
     }
 

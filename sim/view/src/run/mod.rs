@@ -22,8 +22,10 @@ pub use state::{ClientState, CommandState, FaultState, NodeState, StateReport};
 pub(crate) use command::{Arrival, AttemptKind};
 pub(crate) use network::{ConnectAttemptId, SentMessage, SentMessageId};
 
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 
+use crate::large_cluster::{is_routine_bus_event, is_routine_gossip};
 use cluster::DecisionAboutPeer;
 use network::NetworkView;
 use rebound_engine::{Duration, Time};
@@ -52,7 +54,8 @@ pub struct RunState {
     records: u64,
     nodes: Vec<NodeView>,
     clients: Vec<ClientView>,
-    paths: Vec<PathFaultView>,
+    /// The active faults of paths by the host that connects, oldest first.
+    paths: BTreeMap<HostId, VecDeque<PathFaultView>>,
     network: NetworkView,
     changed: Vec<ChangedHost>,
     pub(crate) links: LinksToEarlierRecords,
@@ -62,7 +65,6 @@ pub struct RunState {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 struct PathFaultView {
     kind: FaultKind,
-    from: HostId,
     to: HostId,
     since: Time,
 }
@@ -119,7 +121,7 @@ impl RunState {
             records: 0,
             nodes: nodes.collect(),
             clients: (0..plan.clients()).map(|_| ClientView::default()).collect(),
-            paths: Vec::new(),
+            paths: BTreeMap::new(),
             network: NetworkView::default(),
             changed: Vec::new(),
             links: LinksToEarlierRecords::default(),
@@ -199,9 +201,11 @@ impl RunState {
         self.network.undelivered()
     }
 
-    /// Tracks a sent message. Returns its ID, and `false` if it is already known to be lost.
-    pub(crate) fn sent(&mut self, sending: &OutgoingMessage) -> (SentMessageId, bool) {
-        self.network.send(sending)
+    /// Tracks a sent message. Returns its ID, and `false` if it is already known to be lost. The
+    /// routine gossip of a large cluster is not tracked.
+    pub(crate) fn sent(&mut self, sending: &OutgoingMessage) -> Option<(SentMessageId, bool)> {
+        let is_tracked = !is_routine_gossip(&self.plan, &sending.message);
+        is_tracked.then(|| self.network.send(sending))
     }
 
     /// Applies the run's next record.
@@ -214,6 +218,7 @@ impl RunState {
             self.clients[client.0 as usize].forget(number);
         }
         match record.event {
+            Event::Net(_) if is_routine_bus_event(&self.plan, &record.event) => {}
             Event::Net(ref note) => self.net(note),
             Event::Node(node, note) => self.on_node(node, note),
             Event::Client(client, note) => self.on_client(client, note),
@@ -467,18 +472,20 @@ impl RunState {
         }
         match kind {
             FaultKind::Cut | FaultKind::Clog | FaultKind::Spike | FaultKind::Loss => {
-                self.paths.push(PathFaultView {
-                    kind,
-                    from,
-                    to,
-                    since: self.at,
-                });
+                self.paths
+                    .entry(from)
+                    .or_default()
+                    .push_back(PathFaultView {
+                        kind,
+                        to,
+                        since: self.at,
+                    });
             }
             FaultKind::Healed => {
-                let ended =
-                    |fault: &PathFaultView| (fault.kind, fault.from, fault.to) == (of, from, to);
-                if let Some(index) = self.paths.iter().position(ended) {
-                    self.paths.remove(index);
+                let paths = self.paths.entry(from).or_default();
+                let ended = |fault: &PathFaultView| (fault.kind, fault.to) == (of, to);
+                if let Some(index) = paths.iter().position(ended) {
+                    paths.remove(index);
                 }
             }
             // Over in an instant, or never of a path.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use rebound_net::{ConnId, HostId};
 use rebound_sim::trace::OutgoingMessage;
+use rebound_sim::valkey::Message;
 
 /// A message's sequence number among all messages of the run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -141,7 +142,13 @@ impl NetworkView {
 
     /// Removes and returns the oldest in-flight message of one direction.
     pub(super) fn arrive(&mut self, conn: ConnId, from: HostId) -> Option<SentMessage> {
-        self.in_flight.get_mut(&(conn, from))?.pop_front()
+        let flights = self.in_flight.get_mut(&(conn, from))?;
+        let flight = flights.pop_front()?;
+        // A cluster has too many links to keep a queue for each.
+        if flights.is_empty() && matches!(flight.sending.message, Message::Bus(_)) {
+            self.in_flight.remove(&(conn, from));
+        }
+        Some(flight)
     }
 
     /// Returns the `count` most recently lost messages.

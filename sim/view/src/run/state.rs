@@ -139,8 +139,8 @@ impl RunState {
     fn faults_of_paths(&self, host: HostId) -> impl Iterator<Item = FaultState> {
         let mut alike: Vec<(FaultKind, Time, Vec<HostId>)> = Vec::new();
         let own = self.plan.node_at(host);
-        let paths = self.paths.iter();
-        let paths = paths.filter(|fault| fault.from == host && self.plan.node_at(fault.to) != own);
+        let paths = self.paths.get(&host).into_iter().flatten();
+        let paths = paths.filter(|fault| self.plan.node_at(fault.to) != own);
         for fault in paths {
             let same =
                 |(kind, since, _): &&mut (_, _, _)| (*kind, *since) == (fault.kind, fault.since);
@@ -248,7 +248,7 @@ impl fmt::Display for ClientSummary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if !self.connected_to.is_empty() {
-            let nodes = self.connected_to.join(" and ");
+            let nodes = format::join_or_count(self.connected_to, " and ");
             parts.push(if self.connections > self.connected_to.len() as u64 {
                 format!("{} connections to {nodes}", self.connections)
             } else {
@@ -256,7 +256,10 @@ impl fmt::Display for ClientSummary<'_> {
             });
         }
         if !self.dialling.is_empty() {
-            parts.push(format!("dials {}", self.dialling.join(" and ")));
+            parts.push(format!(
+                "dials {}",
+                format::join_or_count(self.dialling, " and ")
+            ));
         }
         if parts.is_empty() {
             parts.push("not connected".to_owned());

@@ -312,7 +312,7 @@ fn messages_to_a_dead_process_are_lost() {
         command: rebound_sim::valkey::Command::Ping,
     });
     let mut run = small();
-    let (first, can_arrive) = run.sent(&sending(ping));
+    let (first, can_arrive) = run.sent(&sending(ping)).expect("it is tracked");
     assert!(can_arrive);
     assert_eq!(run.undelivered(), [(sending(ping), false)]);
     let crash = Event::Fault {
@@ -325,7 +325,7 @@ fn messages_to_a_dead_process_are_lost() {
     let lost: Vec<SentMessageId> = run.lost().iter().map(|flight| flight.id).collect();
     assert_eq!(lost, [first]);
     // The sender does not know yet.
-    let (_, can_arrive) = run.sent(&sending(ping));
+    let (_, can_arrive) = run.sent(&sending(ping)).expect("it is tracked");
     assert!(!can_arrive);
     assert_eq!(run.undelivered(), [(sending(ping), true); 2]);
 }

@@ -3,8 +3,11 @@
 //! A [`StoryFilter`] selects the records, and the [`RunState`] supplies the context, such as a
 //! node's previous role. [`StorySink`] connects the three to a run.
 
+mod bystanders;
 mod client;
 mod cluster;
+mod focused;
+mod phrases;
 mod process;
 mod sentences;
 mod sink;
@@ -17,6 +20,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::TextWriter;
 use crate::run::RunState;
+pub(crate) use bystanders::{EventGroupId, EventGrouper, RecordPlacement};
+pub use focused::FocusedStory;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
@@ -122,6 +127,11 @@ impl StoryFilter {
             condensed: true,
             ..StoryFilter::all()
         }
+    }
+
+    /// Returns `true` if the filter shows `record`, which `run` has just observed.
+    pub(super) fn selects(&self, run: &RunState, record: &Record) -> bool {
+        self.accepts(record.at, &scope(run.names(), &record.event), run.names())
     }
 
     fn accepts(&self, at: Time, scope: &EventScope, names: DisplayNames<'_>) -> bool {

@@ -2,6 +2,7 @@
 
 use super::{cluster, process};
 use crate::format::{self, Describe, ReplicationStatusText, RoleText, TextWriter, append};
+use crate::large_cluster::is_large_cluster;
 use crate::run::{AttemptKind, CommandAtServerGates, NodeView, RoleStatus, RunState};
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, TcpEvent};
@@ -177,7 +178,11 @@ impl EventSentenceWriter<'_> {
         }
         let mut primaries = Vec::new();
         let mut replicas = Vec::new();
-        for (id, node) in self.run.nodes() {
+        let plan = self.run.plan();
+        let shard = is_large_cluster(plan).then(|| plan.shard_of(changed));
+        let is_compared = |id: NodeId| shard.is_none_or(|shard| plan.shard_of(id) == shard);
+        let no_node = shard.map_or("no node", |_| "no node of its shard");
+        for (id, node) in self.run.nodes().filter(|(id, _)| is_compared(*id)) {
             let Some(status) = node.reported() else {
                 continue;
             };
@@ -189,8 +194,8 @@ impl EventSentenceWriter<'_> {
             }
         }
         match primaries[..] {
-            [] if replicas.is_empty() => "; no node is a primary".to_owned(),
-            [] => format!("; no node is a primary, since {}", replicas.join(" and ")),
+            [] if replicas.is_empty() => format!("; {no_node} is a primary"),
+            [] => format!("; {no_node} is a primary, since {}", replicas.join(" and ")),
             [_] => String::new(),
             _ => format!("; now {} are primaries", primaries.join(" and ")),
         }

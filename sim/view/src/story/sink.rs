@@ -8,13 +8,14 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::Behaviour;
 
-use super::{Story, StoryFilter, StoryLine};
+use super::{FocusedStory, StoryFilter, StoryLine};
+use crate::focus::ClusterFocus;
 use crate::run::RunState;
 
 /// The destination of a [`StorySink`]'s lines. A `Vec` collects them.
 pub trait LineSink {
     /// Takes the next line. `trigger` is the record that made it due, which for a deferred line is
-    /// a later one than it describes. It is `None` for server logs and at the end of the run.
+    /// a later one than it describes, and for a summary its first event. It is `None` for server logs and at the end of the run.
     fn line(&mut self, line: &StoryLine, trigger: Option<&Record>);
 
     /// Returns `true` if further records need not be rendered.
@@ -32,8 +33,7 @@ impl LineSink for Vec<StoryLine> {
 /// A [`Sink`] that renders the story of a run while it is executed.
 pub struct StorySink<L> {
     run: RunState,
-    story: Story,
-    filter: StoryFilter,
+    story: FocusedStory<Option<Record>>,
     /// The destination of the lines.
     pub output: L,
 }
@@ -46,37 +46,52 @@ impl<L: LineSink> StorySink<L> {
         filter: StoryFilter,
         output: L,
     ) -> Self {
+        StorySink::with_focus(plan, behaviour, filter, None, output)
+    }
+
+    /// Like [`new`](Self::new), with the focus that an earlier pass over a large cluster chose.
+    pub fn with_focus(
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        filter: StoryFilter,
+        focus: Option<&ClusterFocus>,
+        output: L,
+    ) -> Self {
         StorySink {
             run: RunState::new(plan, behaviour),
-            story: Story::default(),
-            filter,
+            story: FocusedStory::new(plan, filter, focus),
             output,
         }
     }
 
+    /// Returns the nodes that are shown individually, or `None` if all are.
+    pub fn focus(&self) -> Option<&ClusterFocus> {
+        self.story.focus()
+    }
+
     /// Emits the deferred lines and returns the output. Call this when the run has ended.
     pub fn finish(mut self) -> L {
-        for line in self.story.finish(&self.run) {
-            self.output.line(&line, None);
-        }
+        self.story
+            .finish(&self.run, None, emit_to(&mut self.output));
         self.output
     }
+}
+
+fn emit_to(output: &mut impl LineSink) -> impl FnMut(&StoryLine, Option<Record>) {
+    move |line, trigger| output.line(line, trigger.as_ref())
 }
 
 impl<L: LineSink> Sink for StorySink<L> {
     fn record(&mut self, record: &Record) {
         if !self.output.is_closed() {
             self.run.observe(record);
-            let emit = |line: &StoryLine| self.output.line(line, Some(record));
-            self.story
-                .render_each(&self.run, record, &self.filter, emit);
+            let emit = emit_to(&mut self.output);
+            self.story.render(&self.run, (record, Some(*record)), emit);
         }
     }
 
     fn log(&mut self, at: Time, host: HostId, text: &str) {
-        let (run, filter) = (&self.run, &self.filter);
-        for line in self.story.render_log(run, (at, host), text, filter) {
-            self.output.line(&line, None);
-        }
+        let emit = emit_to(&mut self.output);
+        (self.story).render_log(&self.run, (at, host, text), None, emit);
     }
 }

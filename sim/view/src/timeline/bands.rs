@@ -33,21 +33,24 @@ pub(super) struct StateBandTracker {
     /// For each shard with several writable nodes: those nodes, and the start of the overlap.
     writers: Vec<(Shard, Vec<NodeId>, Time)>,
     closed: Vec<(u32, OpenStateBand, Time)>,
+    /// The lane of each node.
+    node_lanes: Vec<u32>,
 }
 
 impl StateBandTracker {
-    pub(super) fn new(lanes: usize) -> StateBandTracker {
+    pub(super) fn new(lanes: usize, node_lanes: Vec<u32>) -> StateBandTracker {
         StateBandTracker {
             open: vec![Vec::new(); lanes],
             writers: Vec::new(),
             closed: Vec::new(),
+            node_lanes,
         }
     }
 
     /// Updates a node's bands to its state at `at`.
     pub(super) fn update_node(&mut self, id: NodeId, node: &NodeView, state: &NodeState, at: Time) {
         self.set_bands(
-            u32::from(id.0),
+            self.node_lanes[usize::from(id.0)],
             node_bands(node, state),
             state.postponed,
             at,
@@ -128,7 +131,8 @@ impl StateBandTracker {
                 words: format!("{} {verb} writes, too", format::join_names(&others)),
                 peak_postponed: 0,
             };
-            self.closed.push((u32::from(node.0), open, until));
+            let lane = self.node_lanes[usize::from(node.0)];
+            self.closed.push((lane, open, until));
         }
     }
 

@@ -7,7 +7,7 @@
 mod bands;
 mod data;
 mod divergence;
-
+mod lanes;
 mod sentinel;
 mod templates;
 #[cfg(test)]
@@ -22,19 +22,22 @@ pub use divergence::{EventSummary, RunDivergence};
 
 use std::sync::Arc;
 
+use crate::focus::ClusterFocus;
 use crate::format::Describe;
 use crate::run::{ChangedHost, RunState};
-use crate::story::{self, StoryKind, is_handshake};
+use crate::story::{
+    self, EventGroupId, EventGrouper, RecordPlacement, StoryKind, StoryLine, is_handshake,
+};
 use bands::StateBandTracker;
+use lanes::TimelineLaneLayout;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::check::PrimaryTracker;
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
-use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
-use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, NodeId, Reply};
+use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, Reply, ServerEvent};
 
 use sentinel::SentinelView;
 use templates::{InternedText, TemplateInterner};
@@ -53,40 +56,14 @@ pub struct TimelineBuilder {
     bands: StateBandTracker,
     sentinels: Vec<SentinelView>,
     primaries: PrimaryTracker,
-    /// The record number of row 0.
-    first: u64,
-}
-
-/// The lane numbering: nodes, then clients, then Sentinels, then the operator.
-#[derive(Copy, Clone)]
-struct TimelineLaneLayout {
-    nodes: u32,
-    clients: u32,
-    sentinels: u32,
-    operator: u32,
-}
-
-impl TimelineLaneLayout {
-    fn new(plan: &Plan) -> TimelineLaneLayout {
-        let nodes = plan.nodes.len() as u32;
-        let clients = plan.clients();
-        let sentinels = plan.sentinels().count() as u32;
-        TimelineLaneLayout {
-            nodes,
-            clients,
-            sentinels,
-            operator: nodes + clients + sentinels,
-        }
-    }
-
-    fn of(self, role: HostRole) -> u32 {
-        match role {
-            HostRole::Node(node) => u32::from(node.0),
-            HostRole::Client(client) => self.nodes + client.0,
-            HostRole::Sentinel(sentinel) => self.nodes + self.clients + u32::from(sentinel.0),
-            HostRole::Operator => self.operator,
-        }
-    }
+    /// The record number of each row.
+    records: Vec<u64>,
+    /// `None` if every node has a lane.
+    grouper: Option<EventGrouper>,
+    /// Each group with the row of its first event.
+    summaries: Vec<(EventGroupId, usize)>,
+    /// The lanes of nodes whose latest change is not recorded yet.
+    stale_lanes: Vec<u32>,
 }
 
 impl TimelineBuilder {
@@ -99,24 +76,37 @@ impl TimelineBuilder {
         behaviour: &'static Behaviour,
         window: TimeWindow,
     ) -> TimelineBuilder {
-        let lanes = TimelineLaneLayout::new(plan);
+        TimelineBuilder::with_focus(plan, behaviour, window, None)
+    }
+
+    /// Like [`new`](Self::new), but the nodes outside `focus` share one lane.
+    pub fn with_focus(
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        window: TimeWindow,
+        focus: Option<&ClusterFocus>,
+    ) -> TimelineBuilder {
+        let lanes = TimelineLaneLayout::new(plan, focus);
         let mut builder = TimelineBuilder {
             run: RunState::new(plan, behaviour),
-            lanes,
             window,
             left_out: 0,
             texts: TemplateInterner::default(),
             events: EventColumns::default(),
             states: StateColumns::default(),
             latest_states: vec![None; lanes.operator as usize + 1],
-            bands: StateBandTracker::new(lanes.operator as usize),
-            sentinels: vec![SentinelView::default(); lanes.sentinels as usize],
+            bands: StateBandTracker::new(lanes.operator as usize, lanes.of_nodes.clone()),
+            sentinels: vec![SentinelView::default(); plan.sentinels().count()],
             primaries: PrimaryTracker::new(plan),
-            first: 0,
+            records: Vec::new(),
+            grouper: focus.map(|focus| EventGrouper::new(focus.clone(), false)),
+            summaries: Vec::new(),
+            stale_lanes: (0..lanes.shown.len() as u32)
+                .chain(lanes.other_nodes)
+                .collect(),
+            lanes,
         };
-        for node in 0..plan.nodes.len() as u16 {
-            builder.update_node(NodeId(node), Time::ZERO, true);
-        }
+        builder.update_stale_lanes(true);
         for client in 0..plan.clients() {
             builder.update_client(ClientId(client));
         }
@@ -127,8 +117,14 @@ impl TimelineBuilder {
     pub fn finish(mut self, report: &RunReport) -> Timeline {
         let end = Time(report.virtual_ns).max(self.run.at());
         let window = self.window;
-        let undelivered = self.run.undelivered().into_iter();
+        self.update_stale_lanes(self.keeps_states(self.run.at()));
+        self.write_summaries();
+        let mut undelivered = self.run.undelivered();
+        if let Some(grouper) = &self.grouper {
+            undelivered.retain(|(it, _)| !grouper.hides(&self.run, [it.from, it.to], &it.message));
+        }
         let undelivered = undelivered
+            .into_iter()
             .filter(|(sending, _)| window.contains(sending.at))
             .map(|(sending, lost)| {
                 let class = self.class(sending.from, sending.to, sending.message);
@@ -152,7 +148,7 @@ impl TimelineBuilder {
             }
         });
         let findings: Vec<FindingMark> = findings.collect();
-        let lanes = self.lanes(&findings);
+        let lanes = self.lanes.describe(self.run.plan(), &findings);
         let bands = self.bands.finish(end, self.run.names(), &mut self.texts);
         Timeline {
             end: end.nanos(),
@@ -172,29 +168,6 @@ impl TimelineBuilder {
 
     fn lane(&self, host: HostId) -> u32 {
         self.lanes.of(self.run.names().role(host))
-    }
-
-    fn lanes(&self, findings: &[FindingMark]) -> Vec<TimelineLane> {
-        let flagged = |lane| findings.iter().position(|mark| mark.lane == Some(lane));
-        let names = self.run.names();
-        let client = |client: u32| TimelineLane {
-            name: names.client(ClientId(client)),
-            kind: TimelineLaneKind::Client,
-            flagged: flagged(self.lanes.nodes + client).map(|place| place as u32),
-        };
-        let other = |name: String, kind| TimelineLane {
-            name,
-            kind,
-            flagged: None,
-        };
-        let sentinels = (0..self.lanes.sentinels).map(|n| names.sentinel(SentinelId(n as u8)));
-        let nodes = (0..self.lanes.nodes).map(|n| names.node(NodeId(n as u16)));
-        nodes
-            .map(|name| other(name.to_owned(), TimelineLaneKind::Node))
-            .chain((0..self.lanes.clients).map(client))
-            .chain(sentinels.map(|name| other(name, TimelineLaneKind::Sentinel)))
-            .chain([other("the operator".to_owned(), TimelineLaneKind::Operator)])
-            .collect()
     }
 
     fn class(&self, from: HostId, to: HostId, message: Message) -> MessageClass {
@@ -219,20 +192,64 @@ impl TimelineBuilder {
         }
     }
 
-    /// Updates a node's bands, which cover the whole run. If `kept`, also records its state for the
-    /// cursor.
-    fn update_node(&mut self, node: NodeId, at: Time, kept: bool) {
-        let state = self.run.node_state(node);
-        self.bands
-            .update_node(node, self.run.node(node), &state, at);
-        if kept {
-            self.record_state(u32::from(node.0), &state.to_string());
+    /// Updates the bands of the stale lanes, which cover the whole run. If `kept`, also records
+    /// their states for the cursor.
+    fn update_stale_lanes(&mut self, kept: bool) {
+        let at = self.run.at();
+        for index in 0..self.stale_lanes.len() {
+            let lane = self.stale_lanes[index];
+            let state = if let Some(&node) = self.lanes.shown.get(lane as usize) {
+                let state = self.run.node_state(node);
+                (self.bands).update_node(node, self.run.node(node), &state, at);
+                kept.then(|| state.to_string())
+            } else {
+                self.update_other_nodes(lane).filter(|_| kept)
+            };
+            if let Some(state) = state {
+                self.record_state(lane, &state);
+            }
+        }
+        self.stale_lanes.clear();
+    }
+
+    /// Updates the band of the lane that the nodes outside the focus share, and returns its state.
+    fn update_other_nodes(&mut self, lane: u32) -> Option<String> {
+        let focus = &self.grouper.as_ref()?.focus;
+        let state = focus.describe_others(&self.run);
+        let is_down = focus.is_other_down(&self.run);
+        let band = is_down.then(|| (StateBandKind::Fault, state.clone()));
+        (self.bands).set_bands(lane, band.into_iter().collect(), 0, self.run.at());
+        Some(state)
+    }
+
+    /// Returns whether the cursor can reach a state that begins at `at`, which it cannot after the
+    /// last kept event.
+    fn keeps_states(&self, at: Time) -> bool {
+        !self.window.is_over(at) && (self.events.len() as usize) < TimelineBuilder::MOST_EVENTS
+    }
+
+    /// Returns a line's words. In the shared lane they begin with the node or the number of nodes.
+    fn words_in_lane(&self, line: StoryLine, lane: u32) -> String {
+        if self.lanes.other_nodes != Some(lane) {
+            return line.words;
+        }
+        let who = line.who.strip_suffix(" other nodes").unwrap_or(&line.who);
+        format!("({who}) {}", line.words)
+    }
+
+    /// Gives the first row of each group the summary of all its events.
+    fn write_summaries(&mut self) {
+        for (id, row) in std::mem::take(&mut self.summaries) {
+            if let Some(group) = self.grouper.as_mut().and_then(|grouper| grouper.take(id)) {
+                let words = self.words_in_lane(group.into_line(&self.run), self.events.lane[row]);
+                self.events.sentence[row] = self.texts.intern(&words);
+            }
         }
     }
 
     fn update_client(&mut self, client: ClientId) {
         self.record_state(
-            self.lanes.nodes + client.0,
+            self.lanes.of(HostRole::Client(client)),
             &self.run.client(client).describe(self.run.names()),
         );
     }
@@ -247,18 +264,16 @@ impl TimelineBuilder {
         }
     }
 
-    /// Returns the row of a record number, if that record was kept. Kept records are consecutive.
+    /// Returns the row of a record number, if that record was kept.
     fn row(&self, record: u64) -> Option<u32> {
-        let row = u32::try_from(record.checked_sub(self.first)?).ok()?;
-        (row < self.events.len()).then_some(row)
+        let row = self.records.binary_search(&record).ok()?;
+        Some(row as u32)
     }
 
     /// Adds a row for a record in the window.
-    fn add(&mut self, record: &Record) {
+    fn add(&mut self, record: &Record, placement: RecordPlacement) {
         let line = story::render_line(&self.run, record);
-        if self.events.len() == 0 {
-            self.first = self.run.records();
-        }
+        self.records.push(self.run.records());
         let row = self.events.len();
         let mut class = MessageClass::Point;
         let mut took = 0;
@@ -314,18 +329,25 @@ impl TimelineBuilder {
         let (subject, other) = story::hosts(&self.run, &record.event);
         let subject = self.lane(subject);
         let other = other.map(|host| self.lane(host));
+        let (kind, command) = (line.kind, line.command);
+        let words = if let RecordPlacement::Opens(id) = placement {
+            self.summaries.push((id, row as usize));
+            String::new()
+        } else {
+            self.words_in_lane(line, subject)
+        };
         self.events.push(data::EventRow {
             at: record.at.nanos(),
             number: self.run.records(),
-            kind: line.kind,
+            kind,
             class,
             lane: subject,
             other,
             took,
             progress,
-            command: line.command,
+            command,
             decided_by,
-            text: self.texts.intern_template(&line.words),
+            text: self.texts.intern_template(&words),
         });
         if let Event::Client(_, ClientEvent::Hop { hops, bounce, .. }) = record.event {
             self.events.mark_hop(row, hops, bounce);
@@ -339,6 +361,9 @@ impl Sink for TimelineBuilder {
     }
 
     fn record(&mut self, record: &Record) {
+        if record.at > self.run.at() {
+            self.update_stale_lanes(self.keeps_states(self.run.at()));
+        }
         self.run.observe(record);
         if matches!(record.event, Event::Node(..) | Event::Fault { .. }) {
             self.primaries.observe(record.at, &record.event);
@@ -347,11 +372,20 @@ impl Sink for TimelineBuilder {
                 self.bands.set_writers(shard, accepting, record.at, names);
             }
         }
-        let full = self.events.len() as usize >= TimelineBuilder::MOST_EVENTS;
-        if !self.window.contains(record.at) || full {
-            self.left_out += u64::from(self.window.contains(record.at));
-        } else {
-            self.add(record);
+        let kept = self.keeps_states(record.at);
+        let is_in_window = self.window.contains(record.at);
+        let placement = self
+            .grouper
+            .as_mut()
+            .map_or(RecordPlacement::Alone, |grouper| {
+                grouper.place(&self.run, record, is_in_window && kept)
+            });
+        if is_in_window && placement != RecordPlacement::Hidden {
+            if kept {
+                self.add(record, placement);
+            } else {
+                self.left_out += 1;
+            }
         }
         if let Event::Sentinel {
             by,
@@ -367,14 +401,26 @@ impl Sink for TimelineBuilder {
             self.bands
                 .set_bands(lane, sentinel.bands(names), 0, record.at);
         }
-        // The cursor cannot reach a state that begins after the last kept event.
-        let kept = !self.window.is_over(record.at) && !full;
+        let changes_role = matches!(record.event, Event::Node(_, ServerEvent::Role { .. }))
+            || matches!(record.event, Event::Fault { from, to, .. } if from == to);
         for index in 0..self.run.changed().len() {
             match self.run.changed()[index] {
-                ChangedHost::Node(node) => self.update_node(node, record.at, kept),
-                ChangedHost::Client(client) if kept => self.update_client(client),
+                ChangedHost::Node(node) => {
+                    let lane = self.lanes.of(HostRole::Node(node));
+                    let is_stale = changes_role || self.lanes.other_nodes != Some(lane);
+                    if is_stale && !self.stale_lanes.contains(&lane) {
+                        self.stale_lanes.push(lane);
+                    }
+                }
+                ChangedHost::Client(client) if kept && placement != RecordPlacement::Hidden => {
+                    self.update_client(client);
+                }
                 ChangedHost::Client(_) => {}
             }
+        }
+        // One fault can change thousands of paths, so hidden records wait for the end of the instant.
+        if placement != RecordPlacement::Hidden {
+            self.update_stale_lanes(kept);
         }
     }
 

@@ -7,12 +7,13 @@ use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{OutgoingMessage, Record, Sink, TraceLevel};
-use rebound_view::{TimeWindow, Timeline, TimelineBuilder};
+use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 
 use super::activity::RunActivitySink;
 use super::logs::ServerLogs;
 use crate::exit::Failure;
 use crate::render::diagram::{self, AffectedClientTracker};
+use crate::render::focus;
 use crate::render::text::summary::warnings;
 use rebound_batch::verify::RunSpec;
 
@@ -37,6 +38,8 @@ pub struct RunDetails {
     pub story: StoryDiagram,
     /// The timeline of the whole run.
     pub timeline: Timeline,
+    /// The nodes that the diagrams show individually, or `None` if they show all.
+    pub focus: Option<ClusterFocus>,
     /// The logs of real servers.
     pub logs: ServerLogs,
     /// The commands and steps over time.
@@ -58,9 +61,21 @@ pub struct StoryDiagram {
 /// # Errors
 /// Fails if the model panics.
 pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failure> {
+    capture_with_focus(case, window, focus::of(case)?)
+}
+
+/// Like [`capture`], with the shards to show if the scenario has a large cluster.
+///
+/// # Errors
+/// Fails if the model panics.
+pub fn capture_with_focus(
+    case: &RunSpec,
+    window: TimeWindow,
+    focus: Option<ClusterFocus>,
+) -> Result<RunPageData, Failure> {
     let mut sink = RunPageSink {
         names: case.names(),
-        builder: TimelineBuilder::new(&case.plan, case.behaviour, window),
+        builder: TimelineBuilder::with_focus(&case.plan, case.behaviour, window, focus.as_ref()),
         affected: AffectedClientTracker::default(),
         logs: ServerLogs::default(),
         activity: RunActivitySink::default(),
@@ -74,8 +89,9 @@ pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failur
         description: written("description"),
         source: written("source"),
         warnings: warnings::of_run(case, None, &report),
-        story: story(case, client, &report)?,
-        timeline: with_main_finding(case, sink.builder.finish(&report), &report)?,
+        story: story(case, (client, focus.as_ref()), &report)?,
+        timeline: with_main_finding(case, sink.builder.finish(&report), &report, focus.as_ref())?,
+        focus,
         logs: sink.logs,
         activity: sink.activity,
     };
@@ -88,7 +104,11 @@ pub fn capture(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failur
 
 /// Like [`capture`], but also fails if a flagged run does not reproduce.
 pub fn capture_verified(case: &RunSpec, window: TimeWindow) -> Result<RunPageData, Failure> {
-    let data = capture(case, window)?;
+    verified(case, capture(case, window)?)
+}
+
+/// Returns `data`, or fails if its run is flagged and does not reproduce.
+pub(super) fn verified(case: &RunSpec, data: RunPageData) -> Result<RunPageData, Failure> {
     if data.report.verdict == Verdict::Flagged {
         case.reproduce(&data.report)?;
     }
@@ -100,6 +120,7 @@ fn with_main_finding(
     case: &RunSpec,
     timeline: Timeline,
     report: &RunReport,
+    focus: Option<&ClusterFocus>,
 ) -> Result<Timeline, Failure> {
     let TimeWindow { from, until } = timeline.window;
     let Some(main) = report.worst_first().first().map(|it| it.shows_at()) else {
@@ -116,8 +137,12 @@ fn with_main_finding(
     let mut timeline = timeline;
     for lead in [last / 3, 0] {
         let from = main - lead;
-        let mut builder =
-            TimelineBuilder::new(&case.plan, case.behaviour, TimeWindow { from, until });
+        let mut builder = TimelineBuilder::with_focus(
+            &case.plan,
+            case.behaviour,
+            TimeWindow { from, until },
+            focus,
+        );
         let report = case.run(&mut builder)?;
         timeline = builder.finish(&report);
         if timeline.left_out == 0 || last_event(&timeline) >= main {
@@ -133,10 +158,10 @@ fn with_main_finding(
 /// Fails if the model panics.
 pub fn story(
     case: &RunSpec,
-    client: Option<ClientId>,
+    (client, focus): (Option<ClientId>, Option<&ClusterFocus>),
     report: &RunReport,
 ) -> Result<StoryDiagram, Failure> {
-    let (svg, columns) = diagram::story_svg(case, client, report, STORY_ROWS)?;
+    let (svg, columns) = diagram::story_svg(case, (client, focus), report, STORY_ROWS)?;
     Ok(StoryDiagram {
         client: client.map(|client| case.names().client(client)),
         svg,

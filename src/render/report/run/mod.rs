@@ -46,6 +46,7 @@ pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
             .map_or_else(Markup::default, cause::section),
         with_details(&|it| it.activity.section(report)),
         timeline::section(details.map(|details| &details.timeline)),
+        details.map(summarized_nodes).unwrap_or_default(),
         findings(report, details.is_ok()),
         with_details(&|it| it.logs.section()),
         markup!(
@@ -55,6 +56,20 @@ pub fn page(run: &RunPageData, since: &[TrackedFinding]) -> String {
     ];
     let timelines = details.map(|details| (&*report.behaviour, &details.timeline));
     timeline::page(&title, body, timelines.into_iter())
+}
+
+/// Renders the note that says how to see the nodes that have no lane.
+fn summarized_nodes(details: &RunDetails) -> Markup {
+    details
+        .focus
+        .as_ref()
+        .map_or_else(Markup::default, |focus| {
+            markup!(
+                "<p class=\"note\">{} share one lane, and their similar events one row. \
+             <code>rebound replay</code> with <code>--node NAME</code> shows one of them.</p>\n",
+                focus.name_others()
+            )
+        })
 }
 
 /// Renders the scenario's description and source.

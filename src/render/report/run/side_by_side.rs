@@ -5,9 +5,10 @@ use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_view::{EventSummary, RunDivergence, TimeWindow, Timeline};
 
-use super::capture::{RunPageData, capture_verified, story};
+use super::capture::{RunPageData, capture_with_focus, story, verified};
 use super::{about, facts, summary, timeline, timeline_fragment};
 use crate::exit::Failure;
+use crate::render::focus;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::instant;
 
@@ -25,8 +26,10 @@ impl SideBySideRuns {
     /// # Errors
     /// Fails if the model panics or a flagged run does not reproduce.
     pub fn new(cases: &[RunSpec], window: TimeWindow) -> Result<SideBySideRuns, Failure> {
-        let runs = cases.iter().map(|case| capture_verified(case, window));
-        let mut runs = runs.collect::<Result<Vec<_>, _>>()?;
+        // The timelines are read together, so they need the same lanes.
+        let focus = cases.first().map(focus::of).transpose()?.flatten();
+        let capture = |case| verified(case, capture_with_focus(case, window, focus.clone())?);
+        let mut runs = cases.iter().map(capture).collect::<Result<Vec<_>, _>>()?;
         let details = |run: &RunPageData| run.details.as_ref().ok()?.story.client.clone();
         let flagged = runs.iter().find(|run| !run.report.findings.is_empty());
         let client = flagged.or(runs.first()).and_then(details);
@@ -38,7 +41,7 @@ impl SideBySideRuns {
                 continue;
             };
             if let (Ok(details), Ok(client)) = (&mut run.details, case.names().client_named(name)) {
-                details.story = story(case, Some(client), &run.report)?;
+                details.story = story(case, (Some(client), focus.as_ref()), &run.report)?;
             }
         }
         let replays = cases.iter().map(RunSpec::replay).collect();

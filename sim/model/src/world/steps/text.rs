@@ -303,6 +303,7 @@ fn unknown_address(plan: &Plan, address: Addr) -> String {
             let entry = plan.addresses.entry(Addr(index as u16));
             format!("Did you mean \"{}\" (port {})?", entry.host, entry.port)
         }
+        None if hosts.len() > 16 => format!("The nodes are {}, and so on.", hosts[..6].join(", ")),
         None => format!("The nodes are {}.", hosts.join(", ")),
     };
     format!(

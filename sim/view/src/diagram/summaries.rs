@@ -1,0 +1,111 @@
+//! The notes and the column that stand for the nodes outside the focus of a large cluster.
+
+use super::NoteStyle;
+use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent};
+use crate::focus::ClusterFocus;
+use crate::story::{EventGroupId, EventGrouper, RecordPlacement};
+use rebound_engine::Time;
+use rebound_net::TcpEvent;
+use rebound_sim::scenario::HostRole;
+use rebound_sim::trace::{Event, FaultKind, Record};
+use rebound_sim::valkey::NodeId;
+
+/// The most nodes with a column of their own.
+const MAX_NODE_COLUMNS: usize = 6;
+
+/// The column of all nodes outside the focus.
+pub(super) const OTHER_NODES: HostRole = HostRole::Node(NodeId(u16::MAX));
+
+/// The groups of a diagram.
+pub(super) struct DiagramSummaries {
+    pub(super) grouper: EventGrouper,
+    /// Each group, with the order and the style of its note.
+    notes: Vec<(EventGroupId, u64, NoteStyle)>,
+}
+
+impl DiagramSummaries {
+    pub(super) fn new(mut focus: ClusterFocus) -> DiagramSummaries {
+        focus.narrow(MAX_NODE_COLUMNS);
+        DiagramSummaries {
+            grouper: EventGrouper::new(focus, false),
+            notes: Vec::new(),
+        }
+    }
+}
+
+impl DiagramBuilder {
+    /// Returns the nodes that have their own column, or `None` if any node can have one.
+    pub fn focus(&self) -> Option<&ClusterFocus> {
+        (self.summaries.as_ref()).map(|summaries| &summaries.grouper.focus)
+    }
+
+    /// Returns the column in which a host is drawn.
+    pub(super) fn column_of(&self, host: HostRole) -> HostRole {
+        let is_outside =
+            |focus: &ClusterFocus| matches!(host, HostRole::Node(node) if !focus.contains(node));
+        if self.focus().is_some_and(is_outside) {
+            OTHER_NODES
+        } else {
+            host
+        }
+    }
+
+    /// Returns `true` if the latest record needs no entry of its own.
+    pub(super) fn summarize(&mut self, record: &Record) -> bool {
+        let Some(DiagramSummaries { grouper, notes }) = &mut self.summaries else {
+            return false;
+        };
+        grouper.update_focus(record);
+        let is_routine = matches!(record.event, Event::Net(TcpEvent::Connected { .. }));
+        let is_selected = !is_routine && self.filter.selects(&self.run, record);
+        let placement = grouper.place(&self.run, record, is_selected);
+        if let RecordPlacement::Opens(id) = placement {
+            notes.push((id, self.order, note_style(&record.event)));
+        }
+        placement != RecordPlacement::Alone
+    }
+
+    /// Adds a note across the diagram for each group, and one that says how to see other nodes.
+    pub(super) fn add_summaries(&mut self) {
+        let Some(DiagramSummaries { grouper, notes }) = &mut self.summaries else {
+            return;
+        };
+        let note = |at, order, label: String, look| DiagramEntry {
+            order,
+            of: None,
+            hops_before: u32::MAX,
+            routine: false,
+            what: DiagramEntryContent::Note {
+                at,
+                host: HostRole::Operator,
+                detail: label.clone(),
+                label,
+                look,
+            },
+        };
+        if self.filter.nodes.is_none() {
+            let others = grouper.focus.name_others();
+            let hint = format!("{others} are summarized: replay --node NAME shows one");
+            (self.entries).push(note(self.filter.from, 0, hint, NoteStyle::State));
+        }
+        for (id, order, look) in notes.drain(..) {
+            if let Some(group) = grouper.take(id) {
+                let line = group.into_line(&self.run);
+                let label = format!("{} {}", line.who, line.words);
+                (self.entries).push(note(Time(line.at_ns), order, label, look));
+            }
+        }
+    }
+}
+
+fn note_style(event: &Event) -> NoteStyle {
+    match event {
+        Event::Fault {
+            kind: FaultKind::Healed | FaultKind::Restart | FaultKind::HostUp,
+            ..
+        } => NoteStyle::Healed,
+        Event::Fault { .. } => NoteStyle::Fault,
+        Event::Net(_) => NoteStyle::Bad,
+        Event::Node(..) | Event::Client(..) | Event::Sentinel { .. } => NoteStyle::State,
+    }
+}

@@ -1,0 +1,250 @@
+//! Groups of similar events in a large cluster, each of which becomes one line.
+//!
+//! An event joins a group if a node outside the [`ClusterFocus`] is its subject or its object.
+//! Faults of paths and connections between nodes always do, because they repeat.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::phrases::{self, SummaryPhrase};
+use super::{StoryLine, hosts, render_line};
+use crate::focus::ClusterFocus;
+use crate::format;
+use crate::large_cluster::is_routine_bus_event;
+use crate::run::RunState;
+use rebound_engine::{Duration, Time};
+use rebound_net::{HostId, TcpEvent};
+use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::valkey::{Message, ServerEvent};
+
+/// A group ends after this long without a new member.
+const QUIET: Duration = Duration::secs(3);
+/// The most hosts that a summary names. It counts more.
+const NAMED_HOSTS: usize = 2;
+
+/// The number of a group, in the order of their first events.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct EventGroupId(u64);
+
+/// The way in which a view of a large cluster shows a record.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RecordPlacement {
+    /// As in a small cluster.
+    Alone,
+    /// As the first member of a new group.
+    Opens(EventGroupId),
+    /// Not by itself: it is routine, or has joined a group.
+    Hidden,
+}
+
+/// The hosts on one side of a group's sentence.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum SentenceParty {
+    /// A client, or a node in focus.
+    One(HostId),
+    /// Nodes outside the focus.
+    Others,
+    /// Any hosts, or none.
+    Any,
+}
+
+type EventGroupKey = (SentenceParty, SummaryPhrase, SentenceParty);
+
+/// Similar events that are close in time.
+pub(crate) struct EventGroup {
+    key: EventGroupKey,
+    first: StoryLine,
+    last: Time,
+    /// The latest time at which an event can join.
+    open_until: Time,
+    events: u64,
+    subjects: BTreeSet<HostId>,
+    objects: BTreeSet<HostId>,
+}
+
+/// The groups of a run.
+pub(crate) struct EventGrouper {
+    pub(crate) focus: ClusterFocus,
+    /// Whether a client's connections to nodes outside the focus are grouped too.
+    groups_clients: bool,
+    latest: BTreeMap<EventGroupKey, EventGroupId>,
+    groups: BTreeMap<EventGroupId, EventGroup>,
+    next: EventGroupId,
+}
+
+impl EventGrouper {
+    pub(crate) fn new(focus: ClusterFocus, groups_clients: bool) -> EventGrouper {
+        EventGrouper {
+            focus,
+            groups_clients,
+            latest: BTreeMap::new(),
+            groups: BTreeMap::new(),
+            next: EventGroupId(0),
+        }
+    }
+
+    /// Adds the shard that `record` involves to the focus, if there is room.
+    pub(crate) fn update_focus(&mut self, record: &Record) {
+        self.focus.record(record);
+    }
+
+    /// Returns whether `host` belongs to a node outside the focus.
+    pub(crate) fn is_outside(&self, run: &RunState, host: HostId) -> bool {
+        (run.plan().node_at(host)).is_some_and(|node| !self.focus.contains(node))
+    }
+
+    /// Returns whether a message is left out: it passes between two nodes outside the focus, or on
+    /// the bus of one.
+    pub(crate) fn hides(&self, run: &RunState, ends: [HostId; 2], message: &Message) -> bool {
+        let [from, to] = ends.map(|host| self.is_outside(run, host));
+        (from && to) || ((from || to) && matches!(message, Message::Bus(_)))
+    }
+
+    /// Places a record that `run` has just observed. It joins no group unless it `is_selected` by
+    /// the view's filter.
+    pub(crate) fn place(
+        &mut self,
+        run: &RunState,
+        record: &Record,
+        is_selected: bool,
+    ) -> RecordPlacement {
+        if is_routine_bus_event(run.plan(), &record.event) {
+            return RecordPlacement::Hidden;
+        }
+        let (subject, object) = parties(run, &record.event);
+        let party = |host| match host {
+            _ if self.is_outside(run, host) => SentenceParty::Others,
+            host => SentenceParty::One(host),
+        };
+        let mut sides = (party(subject), object.map_or(SentenceParty::Any, party));
+        let has_outsider = sides.0 == SentenceParty::Others || sides.1 == SentenceParty::Others;
+        let mut both = [Some(subject), object].into_iter().flatten();
+        let has_client = both.any(|host| run.client_at(host).is_some());
+        let (is_grouped, quiet) = match record.event {
+            Event::Net(TcpEvent::Delivered {
+                from, to, message, ..
+            }) => (self.hides(run, [from, to], &message), QUIET),
+            Event::Net(_) => (!has_client || (has_outsider && self.groups_clients), QUIET),
+            Event::Node(..) => (has_outsider && !has_client, QUIET),
+            Event::Fault { .. } => {
+                sides.1 = SentenceParty::Any;
+                (has_outsider || object.is_some(), Duration::ZERO)
+            }
+            Event::Client(..) | Event::Sentinel { .. } => (false, QUIET),
+        };
+        if !is_grouped {
+            return RecordPlacement::Alone;
+        }
+        // A fault also hits the path from a node to its own bus port.
+        let phrase = SummaryPhrase::of(run, &record.event);
+        let Some(phrase) = phrase.filter(|_| is_selected && object != Some(subject)) else {
+            return RecordPlacement::Hidden;
+        };
+        let (id, placement) = self.group_for((sides.0, phrase, sides.1), run, record);
+        if let Some(group) = self.groups.get_mut(&id) {
+            (group.last, group.open_until) = (record.at, record.at + quiet);
+            group.events += 1;
+            group.subjects.insert(subject);
+            group.objects.extend(object);
+        }
+        placement
+    }
+
+    /// Returns the open group with this key, or opens one.
+    fn group_for(
+        &mut self,
+        key: EventGroupKey,
+        run: &RunState,
+        record: &Record,
+    ) -> (EventGroupId, RecordPlacement) {
+        if let Some(id) = self.latest.get(&key)
+            && self.is_open(*id, record.at)
+        {
+            return (*id, RecordPlacement::Hidden);
+        }
+        let id = self.next;
+        self.next.0 += 1;
+        self.latest.insert(key, id);
+        let group = EventGroup {
+            key,
+            first: render_line(run, record),
+            last: record.at,
+            open_until: record.at,
+            events: 0,
+            subjects: BTreeSet::new(),
+            objects: BTreeSet::new(),
+        };
+        self.groups.insert(id, group);
+        (id, RecordPlacement::Opens(id))
+    }
+
+    /// Returns whether an event at `now` could still join a group.
+    pub(crate) fn is_open(&self, id: EventGroupId, now: Time) -> bool {
+        (self.groups.get(&id)).is_some_and(|group| now <= group.open_until)
+    }
+
+    /// Ends a group and returns it.
+    pub(crate) fn take(&mut self, id: EventGroupId) -> Option<EventGroup> {
+        self.groups.remove(&id)
+    }
+}
+
+/// Returns the subject and the object of an event. A bus port counts as its node.
+fn parties(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
+    let plan = run.plan();
+    let (subject, mut object) = hosts(run, event);
+    if let Event::Node(node, ServerEvent::Cluster(event)) = *event {
+        object = phrases::peer(node, event).map(|peer| plan.node_host(peer));
+    }
+    let owner = |host| plan.node_at(host).map_or(host, |node| plan.node_host(node));
+    (owner(subject), object.map(owner))
+}
+
+impl EventGroup {
+    /// Returns the line for the whole group, at the time of its first event.
+    pub(crate) fn into_line(self, run: &RunState) -> StoryLine {
+        let mut line = self.summary(run);
+        let is_one_pair = self.subjects.len() == 1 && self.objects.len() <= 1;
+        if self.last.nanos() > line.at_ns {
+            if is_one_pair {
+                line.words += &format!(", {}", format::count(self.events, "time"));
+            }
+            line.words += &format!(", until {}", self.last);
+        }
+        line
+    }
+
+    /// Like [`into_line`](Self::into_line), without the end of the period.
+    pub(crate) fn summary(&self, run: &RunState) -> StoryLine {
+        if self.events == 1 {
+            return self.first.clone();
+        }
+        let (subject, phrase, object) = self.key;
+        let object = name_hosts(run, &self.objects, object);
+        StoryLine {
+            who: name_hosts(run, &self.subjects, subject),
+            words: phrase.sentence(self.subjects.len() > 1, &object),
+            other: (self.objects.len() == 1).then_some(object),
+            ..self.first.clone()
+        }
+    }
+}
+
+fn name_hosts(run: &RunState, hosts: &BTreeSet<HostId>, party: SentenceParty) -> String {
+    if hosts.len() <= NAMED_HOSTS {
+        let names: Vec<&str> = hosts.iter().map(|host| run.host_name(*host)).collect();
+        return names.join(" and ");
+    }
+    let is_node = |host: &&HostId| run.plan().node_at(**host).is_some();
+    let nodes = hosts.iter().filter(is_node).count();
+    let noun = if party == SentenceParty::Others {
+        "other node"
+    } else {
+        "node"
+    };
+    let counts = [(nodes, noun), (hosts.len() - nodes, "client")].into_iter();
+    let counts = counts.filter(|(count, _)| *count > 0);
+    let counts: Vec<String> = counts
+        .map(|(n, noun)| format::count(n as u64, noun))
+        .collect();
+    counts.join(" and ")
+}

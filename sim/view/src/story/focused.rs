@@ -1,0 +1,124 @@
+//! A story that summarizes the nodes outside the focus of a large cluster.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use super::bystanders::{EventGroupId, EventGrouper, RecordPlacement};
+use super::{Story, StoryFilter, StoryLine};
+use crate::focus::ClusterFocus;
+use crate::run::RunState;
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::Record;
+
+/// The most lines that wait for a summary before them. Beyond it, that summary's group is ended.
+const MAX_WAITING_LINES: usize = 10_000;
+
+/// A [`Story`] that stays short for a large cluster. Other stories pass through unchanged.
+///
+/// A summary stands at its first event, so later lines wait until it is complete. Each line is
+/// therefore emitted with the tag of the record that made it due.
+pub struct FocusedStory<T> {
+    story: Story,
+    filter: StoryFilter,
+    /// `None` if every node is shown.
+    grouper: Option<EventGrouper>,
+    waiting: VecDeque<(WaitingStoryLine, T)>,
+}
+
+enum WaitingStoryLine {
+    Ready(StoryLine),
+    Summary(EventGroupId),
+}
+
+impl<T: Copy> FocusedStory<T> {
+    /// Creates the story of a run of `plan`. `ranked` is the focus from an earlier pass. Without
+    /// one, shards come into focus as the run involves them.
+    pub fn new(plan: &Arc<Plan>, filter: StoryFilter, ranked: Option<&ClusterFocus>) -> Self {
+        let focus = ClusterFocus::for_view(plan, filter.nodes.as_deref(), ranked);
+        let focus = focus.filter(|_| filter.condensed);
+        FocusedStory {
+            story: Story::default(),
+            filter,
+            grouper: focus.map(|focus| EventGrouper::new(focus, true)),
+            waiting: VecDeque::new(),
+        }
+    }
+
+    /// Returns the nodes that are shown individually, or `None` if all are.
+    pub fn focus(&self) -> Option<&ClusterFocus> {
+        self.grouper.as_ref().map(|grouper| &grouper.focus)
+    }
+
+    /// Takes a record that `run` has just observed, and emits the lines that are complete.
+    pub fn render(
+        &mut self,
+        run: &RunState,
+        (record, tag): (&Record, T),
+        mut emit: impl FnMut(&StoryLine, T),
+    ) {
+        let Some(grouper) = &mut self.grouper else {
+            return (self.story).render_each(run, record, &self.filter, |line| emit(line, tag));
+        };
+        grouper.update_focus(record);
+        match grouper.place(run, record, self.filter.selects(run, record)) {
+            RecordPlacement::Hidden => {}
+            RecordPlacement::Alone => {
+                let lines = self.story.render(run, record, &self.filter);
+                self.enqueue(lines, tag);
+            }
+            RecordPlacement::Opens(id) => {
+                let deferred = self.story.finish(run);
+                self.enqueue(deferred, tag);
+                self.waiting.push_back((WaitingStoryLine::Summary(id), tag));
+            }
+        }
+        self.emit_complete(run, record.at, emit);
+    }
+
+    /// Takes a line of a real server's log. Those of nodes outside the focus are left out.
+    pub(super) fn render_log(
+        &mut self,
+        run: &RunState,
+        (at, host, text): (Time, HostId, &str),
+        tag: T,
+        emit: impl FnMut(&StoryLine, T),
+    ) {
+        if !(self.grouper.as_ref()).is_some_and(|grouper| grouper.is_outside(run, host)) {
+            let lines = self.story.render_log(run, (at, host), text, &self.filter);
+            self.enqueue(lines, tag);
+            self.emit_complete(run, at, emit);
+        }
+    }
+
+    /// Emits all remaining lines. Call this when the run has ended.
+    pub fn finish(&mut self, run: &RunState, tag: T, emit: impl FnMut(&StoryLine, T)) {
+        let deferred = self.story.finish(run);
+        self.enqueue(deferred, tag);
+        self.emit_complete(run, Time::NEVER, emit);
+    }
+
+    fn enqueue(&mut self, lines: Vec<StoryLine>, tag: T) {
+        let ready = lines.into_iter().map(WaitingStoryLine::Ready);
+        self.waiting.extend(ready.map(|line| (line, tag)));
+    }
+
+    fn emit_complete(&mut self, run: &RunState, now: Time, mut emit: impl FnMut(&StoryLine, T)) {
+        while let Some((line, tag)) = self.waiting.front() {
+            match (line, &mut self.grouper) {
+                (WaitingStoryLine::Ready(line), _) => emit(line, *tag),
+                (WaitingStoryLine::Summary(id), Some(grouper)) => {
+                    if grouper.is_open(*id, now) && self.waiting.len() < MAX_WAITING_LINES {
+                        return;
+                    }
+                    if let Some(group) = grouper.take(*id) {
+                        emit(&group.into_line(run), *tag);
+                    }
+                }
+                (WaitingStoryLine::Summary(_), None) => {}
+            }
+            self.waiting.pop_front();
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The lanes of a timeline.
+
+use super::{FindingMark, TimelineLane, TimelineLaneKind};
+use crate::focus::ClusterFocus;
+use rebound_sim::client::ClientId;
+use rebound_sim::scenario::{HostRole, Plan};
+use rebound_sim::valkey::NodeId;
+
+/// The lane numbering: nodes, then clients, then Sentinels, then the operator. In a large cluster,
+/// the nodes outside the focus share the last of the nodes' lanes.
+pub(super) struct TimelineLaneLayout {
+    /// The nodes that have their own lane.
+    pub shown: Vec<NodeId>,
+    /// The lane of each node.
+    pub of_nodes: Vec<u32>,
+    /// The shared lane.
+    pub other_nodes: Option<u32>,
+    first_client: u32,
+    first_sentinel: u32,
+    pub operator: u32,
+}
+
+impl TimelineLaneLayout {
+    pub(super) fn new(plan: &Plan, focus: Option<&ClusterFocus>) -> TimelineLaneLayout {
+        let all = || (0..plan.nodes.len() as u16).map(NodeId).collect();
+        let shown: Vec<NodeId> = focus.map_or_else(all, |focus| focus.nodes().to_vec());
+        let mut of_nodes = vec![shown.len() as u32; plan.nodes.len()];
+        for (lane, node) in (0..).zip(&shown) {
+            of_nodes[usize::from(node.0)] = lane;
+        }
+        let first_client = shown.len() as u32 + u32::from(focus.is_some());
+        let first_sentinel = first_client + plan.clients();
+        TimelineLaneLayout {
+            other_nodes: focus.map(|_| shown.len() as u32),
+            shown,
+            of_nodes,
+            first_client,
+            first_sentinel,
+            operator: first_sentinel + plan.sentinels().count() as u32,
+        }
+    }
+
+    pub(super) fn of(&self, role: HostRole) -> u32 {
+        match role {
+            HostRole::Node(node) => self.of_nodes[usize::from(node.0)],
+            HostRole::Client(client) => self.first_client + client.0,
+            HostRole::Sentinel(sentinel) => self.first_sentinel + u32::from(sentinel.0),
+            HostRole::Operator => self.operator,
+        }
+    }
+
+    /// Returns the lanes in order.
+    pub(super) fn describe(&self, plan: &Plan, findings: &[FindingMark]) -> Vec<TimelineLane> {
+        let flagged = |lane| findings.iter().position(|mark| mark.lane == Some(lane));
+        let names = plan.names();
+        let client = |client: u32| TimelineLane {
+            name: names.client(ClientId(client)),
+            kind: TimelineLaneKind::Client,
+            flagged: flagged(self.first_client + client).map(|place| place as u32),
+        };
+        let other = |name: String, kind| TimelineLane {
+            name,
+            kind,
+            flagged: None,
+        };
+        let sentinels = plan.sentinels().map(|sentinel| names.sentinel(sentinel));
+        let nodes = self.shown.iter().map(|node| names.node(*node));
+        nodes
+            .chain(self.other_nodes.map(|_| "other nodes"))
+            .map(|name| other(name.to_owned(), TimelineLaneKind::Node))
+            .chain((0..plan.clients()).map(client))
+            .chain(sentinels.map(|name| other(name, TimelineLaneKind::Sentinel)))
+            .chain([other("the operator".to_owned(), TimelineLaneKind::Operator)])
+            .collect()
+    }
+}
