@@ -180,7 +180,7 @@ fn print_story(
     };
     let printer = StoryPrinter {
         marks: marks.into_iter().peekable(),
-        width: case.names().width(),
+        width: name_width(case, filter),
         remaining: arguments.limit.unwrap_or(u64::MAX),
         omitted: 0,
         printed: 0,
@@ -217,6 +217,16 @@ fn print_story(
         out.text(&text)?;
     }
     Ok(report.verdict.into())
+}
+
+/// Returns the width of the name column, in which the summaries of a large cluster must fit.
+fn name_width(case: &RunSpec, filter: &StoryFilter) -> usize {
+    let (names, nodes) = (case.names().width(), case.plan.nodes.len() as u64);
+    if filter.condensed && ClusterFocus::new(&case.plan).is_some() {
+        names.max(count(nodes, "other node").len())
+    } else {
+        names
+    }
 }
 
 fn filter(arguments: &Arguments, case: &RunSpec) -> Result<StoryFilter, Failure> {

@@ -11,7 +11,7 @@ const NANOS_PER_SECOND: u64 = 1_000_000_000;
 /// The factor between the estimates and the budget, which leaves room for redirects and retries.
 const MARGIN: u64 = 4;
 
-/// About ten seconds of work. Lowering it would turn stored scenarios inconclusive.
+/// Ten to twenty seconds of work. Lowering it would turn stored scenarios inconclusive.
 const RESERVE: u64 = 50_000_000;
 /// The additional events of a run with external clients. Memory bounds their requests.
 pub(super) const EXTERNAL_CLIENT_EVENTS: u64 = 10_000_000;

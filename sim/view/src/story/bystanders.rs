@@ -236,7 +236,7 @@ fn name_hosts(run: &RunState, hosts: &BTreeSet<HostId>, party: SentenceParty) ->
     }
     let is_node = |host: &&HostId| run.plan().node_at(**host).is_some();
     let nodes = hosts.iter().filter(is_node).count();
-    let noun = if party == SentenceParty::Others {
+    let noun = if party == SentenceParty::Others && nodes < run.plan().nodes.len() {
         "other node"
     } else {
         "node"
