@@ -14,8 +14,13 @@ pub(super) struct AdminConnection<T> {
     socket: Option<FileId>,
     decoder: RespDecoder,
     unsent: Vec<u8>,
-    /// The purpose of each outstanding reply. `None` is the reply to `AUTH`.
+    /// The purpose of each outstanding reply. `None` is for the connection's own commands.
     awaited: VecDeque<Option<T>>,
+    /// `Some` once the connection has sent `MONITOR`, and `true` until it sends `RESET`.
+    monitors: Option<bool>,
+    /// True if it connects even without a command. It then keeps its place under `maxclients`, and
+    /// a command runs in the first turn.
+    pub(super) stays_open: bool,
 }
 
 impl<T> AdminConnection<T> {
@@ -27,6 +32,8 @@ impl<T> AdminConnection<T> {
             decoder: RespDecoder::default(),
             unsent: Vec::new(),
             awaited: VecDeque::new(),
+            monitors: None,
+            stays_open: false,
         }
     }
 
@@ -45,9 +52,25 @@ impl<T> AdminConnection<T> {
         self.awaited.push_back(Some(purpose));
     }
 
+    /// Exempts the connection from `CLIENT PAUSE`, or ends that. A monitor counts as a replica
+    /// (`monitorCommand`, 8.0.1, server.c:6024), so it is never paused, but cannot read keys.
+    pub(super) fn set_exempt_from_pauses(&mut self, exempt: bool) {
+        if self.monitors.unwrap_or(false) == exempt {
+            return;
+        }
+        self.monitors = Some(exempt);
+        self.unsent
+            .extend(encode(&[if exempt { "MONITOR" } else { "RESET" }]));
+        self.awaited.push_back(None);
+        if let (false, Some(password)) = (exempt, &self.password) {
+            self.unsent.extend(encode(&["AUTH", password]));
+            self.awaited.push_back(None);
+        }
+    }
+
     /// Delivers the queued commands, unless the server is not listening yet.
     pub(super) fn flush(&mut self, files: &mut OpenFileTable) {
-        if self.unsent.is_empty() {
+        if self.unsent.is_empty() && (self.socket.is_some() || !self.stays_open) {
             return;
         }
         if self.socket.is_none() {
@@ -57,7 +80,7 @@ impl<T> AdminConnection<T> {
                 self.awaited.push_front(None);
             }
         }
-        if let Some(socket) = self.socket {
+        if let Some(socket) = self.socket.filter(|_| !self.unsent.is_empty()) {
             files.receive(socket, &std::mem::take(&mut self.unsent), None);
         }
     }
@@ -70,6 +93,13 @@ impl<T> AdminConnection<T> {
         self.decoder.push(bytes);
         let mut replies = Vec::new();
         while let Some(reply) = self.decoder.next_frame()? {
+            // A monitor is sent every command, as a line that starts with the time.
+            let is_timed = |line: &str| line.starts_with(|first: char| first.is_ascii_digit());
+            if self.monitors.is_some() && matches!(&reply, Resp::Simple(line) if is_timed(line)) {
+                continue;
+            }
+            // Only a refusal comes unasked. Another attempt would be refused too.
+            self.stays_open &= !self.awaited.is_empty();
             replies.extend(
                 self.awaited
                     .pop_front()
@@ -82,6 +112,9 @@ impl<T> AdminConnection<T> {
 
     /// Forgets the connection and its outstanding commands. `CLIENT KILL` and `timeout` close it.
     pub(super) fn reset(&mut self) {
-        *self = AdminConnection::new(self.port, self.password.take());
+        *self = AdminConnection {
+            stays_open: self.stays_open,
+            ..AdminConnection::new(self.port, self.password.take())
+        };
     }
 }

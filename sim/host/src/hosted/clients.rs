@@ -47,6 +47,8 @@ pub(super) struct RespConnection {
     pub(super) unread: usize,
     /// True if the server has read the first pending request and is holding it.
     postponed: bool,
+    /// True if the first pending request is a `BLPOP` that has passed the gates and blocks.
+    pub(super) blocked: bool,
 }
 
 impl RespConnection {
@@ -59,6 +61,7 @@ impl RespConnection {
             queued: Vec::new(),
             unread: 0,
             postponed: false,
+            blocked: false,
         }
     }
 
@@ -71,7 +74,14 @@ impl RespConnection {
             .count()
     }
 
-    fn gate(
+    /// Returns the first pending request, if it is a `BLPOP` that the server has read.
+    pub(super) fn waiting_pop(&self) -> Option<Request> {
+        let request = (*self.pending.front()?)?.request;
+        let is_read = self.blocked || self.unread == 0;
+        (is_read && request.command.kind().is_blocking_pop()).then_some(request)
+    }
+
+    pub(super) fn gate(
         &self,
         request: Request,
         verdict: GateVerdict,
@@ -421,9 +431,11 @@ impl RealServerDeployment {
             return Ok(reply);
         };
         replies.released += u32::from(std::mem::take(&mut connection.postponed));
-        replies
-            .notes
-            .push(connection.gate(pending.request, verdict(reply), belief));
+        if !std::mem::take(&mut connection.blocked) {
+            replies
+                .notes
+                .push(connection.gate(pending.request, verdict(reply), belief));
+        }
         let peer = connection.client;
         let succeeded = !matches!(reply, Reply::Error(_) | Reply::Redirect(_) | Reply::Nil);
         if reply == Reply::Queued {

@@ -10,18 +10,12 @@ use rebound_sim::valkey::{AddressBook, Config, NodeId, Persistence};
 
 use super::addresses::{self, bus_port};
 use super::binary::VerifiedServerBinary;
+use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, padding_bytes};
 use crate::config_files::{
-    cluster_settings, millis, monitor_settings, node_settings, nodes_conf, sentinel_id,
+    cluster_settings, monitor_settings, node_settings, nodes_conf, sentinel_id,
 };
 
 pub(super) const CONFIG_FILE: &str = "server.conf";
-
-/// From this duration on, a scenario expects a loading server to answer `-LOADING`.
-pub(super) const SLOW_LOAD: Duration = Duration::millis(50);
-/// From this duration on, a snapshot is sent while it is written.
-pub(super) const SLOW_SAVE: Duration = Duration::secs(1);
-/// A loading server serves its clients after each this many bytes of the snapshot.
-const LOAD_STEP: u64 = 4_096;
 
 /// Returns the password of the nodes that have `requirepass`.
 pub(super) fn password(plan: &Plan) -> &str {
@@ -38,24 +32,6 @@ fn quoted(text: &str) -> String {
         }
     };
     format!("\"{}\"", text.bytes().map(escape).collect::<String>())
-}
-
-/// Returns the size of the padding that each snapshot needs, if loading or saving is meant to be
-/// slow.
-///
-/// The clients' keys fill less than one [`LOAD_STEP`], so without padding a server would not answer
-/// at all while it loads. With it, the server answers about every 20 ms. A slow snapshot sends a
-/// part of the padding about every 320 ms, so that the replica does not time out.
-pub(super) fn padding_bytes(plan: &Plan) -> Option<u64> {
-    let spans = plan.nodes.iter().flat_map(|node| {
-        let config = &node.config;
-        let slow_save = Some(config.snapshot_save).filter(|save| *save >= SLOW_SAVE);
-        [config.dataset_load, config.snapshot_load]
-            .into_iter()
-            .chain(slow_save)
-    });
-    let longest = spans.max().filter(|longest| *longest >= SLOW_LOAD)?;
-    Some((millis(longest) / 20).clamp(16, 4_096) * LOAD_STEP)
 }
 
 /// Returns the name and the contents of each file with which a process first starts.
@@ -134,7 +110,7 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
     }
     if padding_bytes(plan).is_some() {
         lines.push("rdbcompression no".to_owned());
-        lines.push(format!("loading-process-events-interval-bytes {LOAD_STEP}"));
+        lines.push(format!("{LOAD_STEP_SETTING} {LOAD_STEP}"));
     }
     if plan.cluster.is_some() {
         lines.push("cluster-enabled yes".to_owned());

@@ -16,7 +16,7 @@ use rebound_sim::scenario::request::request;
 use rebound_sim::scenario::{Plan, no_such};
 use rebound_sim::sentinel::{InstanceId, SentinelCommand};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{CommandKind, LinkState, Message};
+use rebound_sim::valkey::{CommandKind, LinkState, Message, Persistence};
 use rustix::io::Errno;
 
 use super::affinity::CpuPin;
@@ -27,7 +27,7 @@ use super::final_state::IssuedWrites;
 use super::ledger::WriteLedger;
 use super::links::PeerLink;
 use super::monitor::{NodeMonitor, ReplicationAndShardIds};
-use super::operator::{CommandOrigin, OperatorCommand, ProbedWait};
+use super::operator::{CommandOrigin, OperatorCommand, ProbedWait, pauses_all_clients};
 use super::server::{HostedServer, owner};
 use super::{addresses, config, warm_up};
 use crate::DebuggerBreakpoint;
@@ -201,6 +201,10 @@ impl RealServerDeployment {
 
     fn operate(&mut self, index: usize, words: &[impl AsRef<str>], origin: CommandOrigin) {
         if let Some(process) = &mut self.servers[index].process {
+            if pauses_all_clients(words) {
+                process.observer.set_exempt_from_pauses(true);
+                process.observer.flush(&mut process.machine.files);
+            }
             process
                 .operator
                 .send(words, OperatorCommand::new(words, origin));
@@ -333,10 +337,7 @@ impl RealServerProcesses for RealServerDeployment {
         self.clients.clear();
         self.waits.clear();
         self.ids = ReplicationAndShardIds::new(&self.plan);
-        self.ledger = WriteLedger::new(
-            self.plan.nodes.len(),
-            config::padding_bytes(&self.plan).map_or(0, |_| 1),
-        );
+        self.ledger = WriteLedger::new(self.plan.nodes.len());
         (self.writes, self.messages) = (IssuedWrites::default(), 0);
         (self.origin, self.in_run) = (Duration::ZERO, false);
         self.breakpoint = self.binaries.take_breakpoint();
@@ -510,7 +511,8 @@ impl RealServerProcesses for RealServerDeployment {
             if monitor.belief().link == LinkState::Up {
                 self.ledger.stream(node, streamed);
             }
-            self.ledger.kill(node);
+            let keeps_files = self.servers[index].config.persistence != Persistence::None;
+            self.ledger.kill(node, keeps_files);
         }
         self.clients.retain(|socket, _| owner(*socket) != index);
         let sockets: Vec<FileId> = self

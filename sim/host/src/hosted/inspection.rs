@@ -67,6 +67,7 @@ impl RealServerDeployment {
         };
         process.replies.clear();
         for words in queries {
+            process.observer.set_exempt_from_pauses(false);
             process.observer.send(words, StatusQueryKind::Other);
         }
         for _ in 0..queries.len() / 100 + 10 {

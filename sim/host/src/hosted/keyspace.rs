@@ -33,7 +33,7 @@ pub(super) fn query(words: &[&str]) -> Query {
 /// Returns the command that reads a key of this type.
 fn read_command(kind: &str, key: &str) -> Query {
     match kind {
-        // The padding of a slow snapshot is a string of megabytes.
+        // A value may have megabytes.
         "string" => query(&["GETRANGE", key, "0", "4095"]),
         "list" => query(&["LRANGE", key, "0", "-1"]),
         "set" => query(&["SMEMBERS", key]),

@@ -39,6 +39,8 @@ struct NodeWriteLedger {
     offset: u64,
     /// True if the process has died and has not reported a status since.
     restarting: bool,
+    /// True if the files of the process that died last have survived it.
+    keeps_files: bool,
     dropped: Vec<DroppedWrites>,
 }
 
@@ -49,19 +51,16 @@ pub(super) struct WriteLedger {
     histories: Vec<Vec<WriteLedgerEntry>>,
     by_replid: BTreeMap<String, usize>,
     accounts: Vec<NodeWriteLedger>,
-    /// The keys that a node has before any client writes.
-    initial_keys: u64,
 }
 
 impl WriteLedger {
-    pub(super) fn new(nodes: usize, initial_keys: u64) -> WriteLedger {
+    pub(super) fn new(nodes: usize) -> WriteLedger {
         WriteLedger {
             histories: vec![Vec::new()],
             by_replid: BTreeMap::new(),
             accounts: std::iter::repeat_with(NodeWriteLedger::default)
                 .take(nodes)
                 .collect(),
-            initial_keys,
         }
     }
 
@@ -143,8 +142,9 @@ impl WriteLedger {
     }
 
     /// Records that a node's process has died. Its next status shows what the disk has kept.
-    pub(super) fn kill(&mut self, node: NodeId) {
-        self.account(node).restarting = true;
+    pub(super) fn kill(&mut self, node: NodeId, keeps_files: bool) {
+        let account = self.account(node);
+        (account.restarting, account.keeps_files) = (true, keeps_files);
     }
 
     /// Places a node by a status, which must not be of a loading server.
@@ -162,7 +162,7 @@ impl WriteLedger {
         let previous =
             (status.previous.as_ref()).and_then(|(replid, offset)| self.locate(replid, *offset));
         // An append-only file, or a snapshot without replication fields, gives no position.
-        let emptied = restarting && !status.has_aof && status.keys <= self.initial_keys;
+        let emptied = restarting && (!account.keeps_files || (!status.has_aof && status.keys == 0));
         let position = match current.or(previous) {
             // A node that has been appending still has all of its own writes.
             Some(found) if appends && found.history == before.history => before,
@@ -230,7 +230,7 @@ mod tests {
 
     /// A primary with three writes, at offsets 100, 200 and 300, and its replica.
     fn replicating() -> WriteLedger {
-        let mut ledger = WriteLedger::new(2, 0);
+        let mut ledger = WriteLedger::new(2);
         ledger.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 100, None));
         ledger.observe(Time::ZERO, NEW, &status(Role::Replica, "a", 100, None));
         for write in 1..=3 {
@@ -299,7 +299,7 @@ mod tests {
             (empty, vec![]),
         ] {
             let mut ledger = replicating();
-            ledger.kill(OLD);
+            ledger.kill(OLD, true);
             ledger.observe(Time(1), OLD, &restarted);
             ledger.observe(
                 Time(2),
@@ -309,6 +309,18 @@ mod tests {
             assert_eq!(writes(&mut ledger, OLD).0, kept);
             assert_eq!(writes(&mut ledger, NEW).0, kept);
         }
+    }
+
+    #[test]
+    fn a_node_whose_files_are_deleted_loses_its_append_only_file() {
+        let mut ledger = replicating();
+        ledger.kill(OLD, false);
+        let restarted = NodeStatus {
+            has_aof: true,
+            ..status(Role::Primary, "c", 0, None)
+        };
+        ledger.observe(Time(1), OLD, &restarted);
+        assert!(writes(&mut ledger, OLD).0.is_empty());
     }
 
     #[test]

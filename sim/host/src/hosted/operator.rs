@@ -70,6 +70,16 @@ impl OperatorCommand {
     }
 }
 
+/// Returns whether a command is a `CLIENT PAUSE` that would also hold back the observer's `INFO`.
+pub(super) fn pauses_all_clients(words: &[impl AsRef<str>]) -> bool {
+    let is = |index: usize, word: &str| {
+        words
+            .get(index)
+            .is_some_and(|own| own.as_ref().eq_ignore_ascii_case(word))
+    };
+    is(0, "CLIENT") && is(1, "PAUSE") && !is(3, "WRITE")
+}
+
 /// Returns whether a script's only `return` is its last statement and returns the result of `WAIT`.
 fn returns_wait(script: &str) -> bool {
     let mut script = script.to_ascii_lowercase();
@@ -240,6 +250,7 @@ impl RealServerDeployment {
                 continue;
             };
             let observer = &mut process.observer;
+            observer.set_exempt_from_pauses(false);
             if self.plan.cluster.is_some() {
                 observer.send(&["READONLY"], StatusQueryKind::Ignored);
             }

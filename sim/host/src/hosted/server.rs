@@ -1,5 +1,6 @@
 //! One node or Sentinel: its directory, its current process, and what has been observed of it.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::net::SocketAddrV4;
@@ -21,6 +22,10 @@ use super::directory::unwritable;
 use super::log::LogLine;
 use super::monitor::NodeMonitor;
 use super::operator::{OperatorCommand, OperatorSession};
+use super::padding::{
+    LOAD_STEP, LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, padded_snapshot, padding_bytes,
+    startup_load,
+};
 use crate::kernel::{EmulatedMachine, FileId, KernelError, MachineBootOptions, OpenFileTable};
 use crate::reply::Resp;
 
@@ -45,6 +50,8 @@ pub(super) enum StatusQueryKind {
     Ignored,
     /// Any other command, whose reply goes to [`HostedProcess::replies`].
     Other,
+    /// `INFO clients`, for the number of blocked clients.
+    BlockedClients,
 }
 
 /// The random streams of a server.
@@ -69,6 +76,8 @@ pub(super) struct HostedProcess {
     pub(super) replies: Vec<Resp>,
     /// The writes that clients have sent and that it has not answered.
     pub(super) open_writes: usize,
+    /// The connections whose `BLPOP` it has read, and has either blocked or postponed.
+    pub(super) waiting_pops: BTreeSet<FileId>,
     /// The bytes that it has read from its primary since the last status query.
     pub(super) streamed: u64,
     /// The lines of the crash report, once one has begun.
@@ -156,7 +165,7 @@ impl HostedServer {
     }
 
     /// Writes the configuration before the first start. Before a later one, deletes the data if the
-    /// scenario says that none persist.
+    /// scenario says that none persist. A node without data gets the padding.
     fn prepare_directory(&self, plan: &Plan, directory: &Path) -> io::Result<()> {
         if self.boots == 0 {
             fs::create_dir(directory)?;
@@ -171,6 +180,14 @@ impl HostedServer {
                 } else if path.extension().is_none_or(|extension| extension != "conf") {
                     fs::remove_file(path)?;
                 }
+            }
+        } else {
+            return Ok(());
+        }
+        if let (InstanceId::Node(_), Some(bytes)) = (self.party, padding_bytes(plan)) {
+            let snapshot = padded_snapshot(bytes, self.binary.is_at_least(7, 0));
+            for name in PADDED_FILES {
+                fs::write(directory.join(name), &snapshot)?;
             }
         }
         Ok(())
@@ -204,26 +221,44 @@ impl HostedServer {
             InstanceId::Node(_) => &[CONFIG_FILE],
             InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
         };
+        let is_node = matches!(self.party, InstanceId::Node(_));
+        let is_padded = is_node && padding_bytes(plan).is_some();
+        // A server that polls for events while it loads also skips its first `replicationCron`.
+        let starts_at_once = is_padded && startup_load(&self.config) < SLOW_LOAD;
+        let (option, never) = (format!("--{LOAD_STEP_SETTING}"), i32::MAX.to_string());
+        let mut arguments = arguments.to_vec();
+        if starts_at_once {
+            arguments.extend([option.as_str(), &never]);
+        }
         let machine = EmulatedMachine::boot(MachineBootOptions {
             program: &self.binary.program,
-            arguments,
+            arguments: &arguments,
             directory: &directory,
             seed,
             files: OpenFileTable::new(*self.address.ip(), self.next_file),
-            watch_files: config::padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
+            watch_files: padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
         })
         .map_err(|error| self.kernel_failure(&error))?;
         let password = (self.config.requirepass).then(|| config::password(plan).to_owned());
+        let mut observer = AdminConnection::new(self.address.port(), password.clone());
+        let mut operator = AdminConnection::new(self.address.port(), password);
+
+        (observer.stays_open, operator.stays_open) = (is_node, is_node);
+        if starts_at_once {
+            let restore = ["CONFIG", "SET", LOAD_STEP_SETTING, &LOAD_STEP.to_string()];
+            observer.send(&restore, StatusQueryKind::Ignored);
+        }
         self.process = Some(HostedProcess {
             machine,
-            observer: AdminConnection::new(self.address.port(), password.clone()),
-            operator: AdminConnection::new(self.address.port(), password),
+            observer,
+            operator,
             session: OperatorSession::default(),
             monitor: NodeMonitor::default(),
             status_is_stale: false,
             status_text: String::new(),
             replies: Vec::new(),
             open_writes: 0,
+            waiting_pops: BTreeSet::new(),
             streamed: 0,
             crash_report: None,
             epoch: 0,

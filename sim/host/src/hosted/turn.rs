@@ -14,10 +14,11 @@ use rebound_sim::valkey::{CommandKind, ErrorKind, ProcessEvent, Reply, ServerEve
 
 use super::addresses;
 use super::clients::{EventLoopReplies, translate};
-use super::config::{SLOW_LOAD, SLOW_SAVE, padding_bytes};
+
 use super::deployment::RealServerDeployment;
 use super::log::{self, LogLine};
 use super::operator::{OperatorCommand, OperatorSession};
+use super::padding::{PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load};
 use super::server::{HostedProcess, StatusQueryKind};
 use super::status::{self, NodeStatus};
 use crate::kernel::{FileId, KernelOutput, ProcessExit, ServerProcessActivity};
@@ -105,6 +106,10 @@ impl RealServerDeployment {
             ..EventLoopReplies::default()
         };
         self.flush_deferred(index, was_primary, &mut turn, &mut replies, context)?;
+        if turn.exit.is_none() && turn.conditions.is_empty() && self.ask_about_pops(index) {
+            self.iterate(index, false, &mut turn, context)?;
+            self.flush_deferred(index, was_primary, &mut turn, &mut replies, context)?;
+        }
         let Some(process) = &self.servers[index].process else {
             return Ok(Duration::ZERO);
         };
@@ -169,7 +174,7 @@ impl RealServerDeployment {
             .then(|| padding_bytes(plan))
             .flatten();
         let load = match process.monitor.status {
-            None => server.config.dataset_load,
+            None => startup_load(&server.config),
             // A primary reads a snapshot only to send it.
             Some(_) if process.monitor.is_primary() => Duration::ZERO,
             Some(_) => server.config.snapshot_load,
@@ -188,7 +193,8 @@ impl RealServerDeployment {
             }
             match (activity, party, &plan.sentinel) {
                 (ServerProcessActivity::Read { name, bytes, size }, ..)
-                    if name.ends_with(".rdb") && load >= SLOW_LOAD =>
+                    if (name.ends_with(".rdb") || name.ends_with(PADDED_FILES[0]))
+                        && load >= SLOW_LOAD =>
                 {
                     Duration(load.as_nanos() / size.max(1) * bytes)
                 }
@@ -372,6 +378,7 @@ impl RealServerDeployment {
                 }
             }
             StatusQueryKind::WaitProbe(wait) => self.waits[wait].answer(node, &reply),
+            StatusQueryKind::BlockedClients => self.confirm_pops(index, node, &reply, context),
             StatusQueryKind::Ignored => {}
             StatusQueryKind::Other => process.replies.push(reply),
         }
@@ -404,9 +411,8 @@ impl RealServerDeployment {
         let InstanceId::Node(node) = self.servers[index].party else {
             return Ok(());
         };
-        let released = (replies.released > 0).then_some(ServerEvent::Released {
-            commands: replies.released,
-        });
+        let commands = std::mem::take(&mut replies.released);
+        let released = (commands > 0).then_some(ServerEvent::Released { commands });
         let notes = released.into_iter().chain(replies.notes.drain(..));
         let events = notes.map(|note| Effect::Record(Event::Node(node, note)));
         context
@@ -455,6 +461,7 @@ impl RealServerDeployment {
             KernelOutput::Connect { socket, to } => self.dial(socket, to, context.effects),
             KernelOutput::Wrote { socket, bytes, .. } if self.clients.contains_key(&socket) => {
                 self.client_output(socket, &bytes, replies, context)?;
+                self.watch_pop(socket);
             }
             KernelOutput::Wrote {
                 socket,
@@ -465,6 +472,7 @@ impl RealServerDeployment {
                 Some(connection) => {
                     connection.unread = connection.unread.saturating_sub(count);
                     read.push(socket);
+                    self.watch_pop(socket);
                 }
                 None => self.read_on_link(socket, count, context.effects),
             },

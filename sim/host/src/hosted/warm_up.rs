@@ -13,9 +13,8 @@ use rebound_sim::real::{
     ConnectDestination, Context, Effect, Input, RealServerProcesses, ServerError, SocketId,
 };
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{HASH_SLOTS, HashSlot, LinkState, NodeId, Persistence};
+use rebound_sim::valkey::{HASH_SLOTS, LinkState, NodeId, Persistence};
 
-use super::config;
 use super::deployment::RealServerDeployment;
 use super::server::{StatusQueryKind, owner};
 use crate::kernel::FileId;
@@ -61,16 +60,12 @@ pub(super) fn run(
     });
     warm_up.start(0..plan.nodes.len(), spread)?;
     warm_up.await_replication()?;
-    warm_up.write_initial_data()?;
+    warm_up.feed_streams()?;
     // `CLUSTER SLOTS` lists a replica only once gossip has brought its offset, which takes up to
     // half the node timeout.
     let gossip = node_timeout.map(|timeout| Duration(timeout.as_nanos() / 2).min(SYNC_TIMEOUT));
     warm_up.advance(SECOND + gossip.unwrap_or_default())?;
-    for (index, node) in plan.nodes.iter().enumerate() {
-        if node.config.persistence != Persistence::None {
-            warm_up.send(index, &["SAVE"]);
-        }
-    }
+
     // The scenario starts at a random phase of the slowest timer: Sentinel's `INFO`, or the cron.
     let mut period = SECOND;
     if let Some(sentinels) = plan.sentinel.as_ref().filter(|sentinels| !sentinels.new) {
@@ -78,12 +73,26 @@ pub(super) fn run(
         warm_up.advance(sentinels.config.timers.publish_period + SECOND)?;
         period = sentinels.config.timers.info_period;
     }
+    for config in plan.nodes.iter().map(|node| &node.config) {
+        // Where an idle link can time out, the phase of the stream's `PING` matters too.
+        let pings = Duration::secs(config.repl_ping_replica_period.into());
+        if config.repl_timeout <= pings {
+            period = period.max(pings.min(SYNC_TIMEOUT));
+        }
+    }
     let stream = warm_up.deployment.stream;
     let phase = warm_up
         .context
         .chooser
         .between(stream, "phase", Duration::ZERO, period);
-    warm_up.advance(phase + Duration::millis(10))?;
+    warm_up.advance(phase)?;
+    warm_up.feed_streams()?;
+    for (index, node) in plan.nodes.iter().enumerate() {
+        if node.config.persistence != Persistence::None {
+            warm_up.send(index, &["SAVE"]);
+        }
+    }
+    warm_up.advance(Duration::millis(10))?;
     warm_up.refresh_statuses()
 }
 
@@ -188,31 +197,33 @@ impl WarmUpScheduler<'_, '_> {
         }
     }
 
-    /// Writes the padding for slow loads. In a cluster it also moves each shard's offset from zero.
-    fn write_initial_data(&mut self) -> Result<(), ServerError> {
+    /// Adds a command to each primary's replication stream. As in the model, its offset is then
+    /// above zero, and its links are not idle. A cluster does not replicate `PUBLISH`.
+    fn feed_streams(&mut self) -> Result<(), ServerError> {
         let plan = self.deployment.plan.clone();
-        let padding = config::padding_bytes(&plan);
-        for index in (0..plan.nodes.len()).filter(|index| plan.nodes[*index].replica_of.is_none()) {
-            let slots = plan.cluster.as_ref().map(|cluster| &cluster.slots[index]);
-            if slots.map_or(padding.is_none(), Vec::is_empty) {
+        for (index, node) in plan.nodes.iter().enumerate() {
+            if node.replica_of.is_some() {
                 continue;
             }
-            let is_served = |key: &String| {
-                let slot = HashSlot::of(key.as_bytes());
-                slots.is_none_or(|ranges| {
-                    ranges
-                        .iter()
-                        .any(|(first, last)| (*first..=*last).contains(&slot))
-                })
-            };
-            let mut keys = (0..1_000_000).map(|number| format!("rebound:padding:{number}"));
-            let key = keys.find(is_served).unwrap_or_default();
-            self.send(
-                index,
-                &["SETRANGE", &key, &padding.unwrap_or(0).to_string(), "x"],
-            );
-            if padding.is_none() {
-                self.send(index, &["DEL", &key]);
+            if plan.cluster.is_none() {
+                self.send(index, &["PUBLISH", "rebound:warm-up", ""]);
+                continue;
+            }
+            let required = node.config.min_replicas_to_write;
+            if required > 0 {
+                self.send(index, &["CONFIG", "SET", "min-replicas-to-write", "0"]);
+            }
+            self.send(index, &["FLUSHALL"]);
+            if required > 0 {
+                self.send(
+                    index,
+                    &[
+                        "CONFIG",
+                        "SET",
+                        "min-replicas-to-write",
+                        &required.to_string(),
+                    ],
+                );
             }
         }
         self.advance(Duration::millis(1))

@@ -16,7 +16,7 @@ use super::memory::LARGE_TURN;
 use super::prefetch::EFFECTS_AHEAD;
 use super::sequence::NodeReadiness;
 use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
-use crate::real;
+
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, StreamId, Time};
 use rebound_net::{ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
@@ -584,7 +584,7 @@ impl ActiveRun<'_> {
             return;
         }
         if self.is_real() {
-            return self.real_input(InstanceId::Node(id), real::Input::Command(command), sched);
+            return self.real_command(id, command, sched);
         }
         let node = self.node(id);
         node.operator.push(command);

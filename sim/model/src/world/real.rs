@@ -20,6 +20,7 @@ use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_server::sentinel::InstanceId;
+use rebound_server::valkey::{Command, NodeId};
 
 /// The scheduling state of a real process.
 #[derive(Copy, Clone)]
@@ -197,6 +198,18 @@ impl ActiveRun<'_> {
     pub(super) fn real_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {
         self.queue_input(process, input, sched);
         self.arm_real(process, sched);
+    }
+
+    /// Gives a node an operator's command. An idle node runs it at once, as the model's servers do,
+    /// so that it precedes a fault at the same instant.
+    pub(super) fn real_command(&mut self, node: NodeId, command: Command, sched: &mut Scheduler) {
+        let process = InstanceId::Node(node);
+        self.queue_input(process, Input::Command(command), sched);
+        if self.timers(process).busy_until < sched.now() {
+            self.run_real(process, sched);
+        } else {
+            self.arm_real(process, sched);
+        }
     }
 
     fn queue_input(&mut self, process: InstanceId, input: Input, sched: &mut Scheduler) {

@@ -1,0 +1,68 @@
+//! Padding that makes a real server's snapshots large enough to be saved and loaded slowly.
+//!
+//! It is a Lua comment in the files that a node starts with. Unlike a key, it is invisible to the
+//! scenario, survives `FLUSHALL`, and needs neither a slot nor a writable primary.
+
+use rebound_engine::Duration;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{Config, Persistence};
+
+use crate::config_files::millis;
+
+/// From this duration on, a scenario expects a loading server to answer `-LOADING`.
+pub(super) const SLOW_LOAD: Duration = Duration::millis(50);
+/// From this duration on, a snapshot is sent while it is written.
+pub(super) const SLOW_SAVE: Duration = Duration::secs(1);
+/// A loading server serves its clients after each this many bytes of the snapshot.
+pub(super) const LOAD_STEP: u64 = 4_096;
+
+/// The setting for [`LOAD_STEP`].
+pub(super) const LOAD_STEP_SETTING: &str = "loading-process-events-interval-bytes";
+
+/// The files that a server loads at startup, with and without `appendonly`. An append-only file may
+/// consist of a snapshot alone.
+pub(super) const PADDED_FILES: [&str; 2] = ["appendonly.aof", "dump.rdb"];
+
+/// Returns the time that a restarted node takes to load its files.
+pub(super) fn startup_load(config: &Config) -> Duration {
+    match config.persistence {
+        Persistence::None => Duration::ZERO,
+        Persistence::LastSync | Persistence::Everything => config.dataset_load,
+    }
+}
+
+/// Returns the size of the padding that each snapshot needs, if loading or saving is meant to be
+/// slow.
+///
+/// The clients' keys fill less than one [`LOAD_STEP`], so without padding a server would not answer
+/// at all while it loads. With it, the server answers about every 20 ms. A slow snapshot sends a
+/// part of the padding about every 320 ms, so that the replica does not time out.
+pub(super) fn padding_bytes(plan: &Plan) -> Option<u64> {
+    let spans = plan.nodes.iter().flat_map(|node| {
+        let config = &node.config;
+        let slow_save = Some(config.snapshot_save).filter(|save| *save >= SLOW_SAVE);
+        [config.dataset_load, config.snapshot_load]
+            .into_iter()
+            .chain(slow_save)
+    });
+    let longest = spans.max().filter(|longest| *longest >= SLOW_LOAD)?;
+    Some((millis(longest) / 20).clamp(16, 4_096) * LOAD_STEP)
+}
+
+/// Returns an RDB file with `bytes` of padding, no keys and no replication ID (`rdbLoadRio`). The
+/// padding is in a function library, or in a cached script for Redis 6.2, which replicates those.
+pub(super) fn padded_snapshot(bytes: u64, has_functions: bool) -> Vec<u8> {
+    const LIBRARY: &str = "#!lua name=rebound_padding\n\
+                           redis.register_function('rebound_padding', function() end)\n";
+    const LENGTH_OF_32_BITS: u8 = 0x80;
+    // The end marker, and a checksum of zero, which turns the check off.
+    const END: &[u8] = b"\xff\0\0\0\0\0\0\0\0";
+    let (header, code): (&[u8], _) = if has_functions {
+        (b"REDIS0010\xf5", LIBRARY)
+    } else {
+        (b"REDIS0009\xfa\x03lua", "")
+    };
+    let code = format!("{code}--{}", "x".repeat(bytes as usize));
+    let length = (code.len() as u32).to_be_bytes();
+    [header, &[LENGTH_OF_32_BITS], &length, code.as_bytes(), END].concat()
+}
