@@ -3,6 +3,7 @@
 use rebound_sim::client::PRESETS;
 use serde_json::{Map, Value, json};
 
+use crate::ScenarioBackend;
 use crate::draw::Draw;
 use crate::servers::RandomServers;
 use crate::topology::Topology;
@@ -52,11 +53,16 @@ fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
     let alone = ["multi", "blpop", "subscribe"];
     let pipelined = draw.once_in(4) && !alone.iter().any(|command| mix.contains_key(*command));
     let pipeline = if pipelined { draw.between(2, 4) } else { 1 };
+    // A command costs a real server far more than the model, and a higher rate shows nothing new.
+    let (every, think) = match servers.backend {
+        ScenarioBackend::Hosted => ((20, 100), (20, 100)),
+        ScenarioBackend::Model | ScenarioBackend::RealServers => ((5, 60), (2, 60)),
+    };
     let pace = if draw.once_in(4) {
         let most = pipeline * draw.between(1, 3);
-        json!({"open": {"every": draw.span(5, 60), "max_open": most}})
+        json!({"open": {"every": draw.span(every.0, every.1), "max_open": most}})
     } else {
-        json!({"closed": {"workers": draw.between(1, 3), "think": draw.span(2, 60)}})
+        json!({"closed": {"workers": draw.between(1, 3), "think": draw.span(think.0, think.1)}})
     };
     workload["pace"] = pace;
     workload["mix"] = Value::Object(mix);

@@ -67,13 +67,14 @@ fn push_step(scenario: &mut Value, at: u64, action: Value) {
     }
 }
 
-/// Restarts `nodes` without their data, so that they or their replicas need a full resync.
+/// Restarts `nodes` without their data, so that they or their replicas need a full resync. The
+/// restarts are far enough apart that one replica can arrive during another's snapshot.
 fn restart_empty(scenario: &mut Value, nodes: &[Value], draw: &mut Draw) {
     scenario["config"]["persistence"] = json!("none");
     let start = lengthen(scenario, 6_000);
     for node in nodes {
         let crash = json!({"crash": {"node": node, "restart_after": draw.span(1, 1_000)}});
-        push_step(scenario, start + draw.millis(0, 300), crash);
+        push_step(scenario, start + draw.millis(0, 1_500), crash);
     }
 }
 
@@ -84,6 +85,19 @@ fn slow_snapshots(scenario: &mut Value, draw: &mut Draw) -> bool {
     }
     scenario["config"]["snapshot-save"] = json!(draw.span(500, 4_000));
     scenario["config"]["snapshot-load"] = json!(draw.span(0, 3_000));
+    let config = &mut scenario["config"];
+    if draw.once_in(3) {
+        config["repl-diskless-sync"] = json!(false);
+    }
+    if draw.once_in(4) {
+        config["repl-diskless-load"] = json!(draw.one_of(&["on-empty-db", "swapdb"]));
+        // A real server cannot be made to load slowly from its socket.
+        config["snapshot-load"] = json!("0ms");
+    }
+    if draw.once_in(4) {
+        config["repl-timeout"] = json!("2s");
+        config["repl-ping-replica-period"] = json!(1);
+    }
     let replica = draw.entry(&replicas).clone();
     restart_empty(scenario, &[replica], draw);
     true
@@ -96,6 +110,12 @@ fn simultaneous_resyncs(scenario: &mut Value, draw: &mut Draw) -> bool {
     }
     let mut restarted = nodes(scenario, draw.once_in(2));
     restarted.truncate(4);
+    if draw.once_in(2) {
+        scenario["config"]["snapshot-save"] = json!(draw.span(500, 2_000));
+    }
+    if draw.once_in(4) {
+        scenario["config"]["repl-diskless-sync-max-replicas"] = json!(2);
+    }
     restart_empty(scenario, &restarted, draw);
     true
 }
@@ -107,8 +127,9 @@ fn required_replicas(scenario: &mut Value, draw: &mut Draw) -> bool {
     true
 }
 
-/// Splits the slots among all primaries but the last.
-fn shard_without_slots(scenario: &mut Value, _: &mut Draw) -> bool {
+/// Splits the slots among all primaries but the last, and stops a primary for longer than the node
+/// timeout.
+fn shard_without_slots(scenario: &mut Value, draw: &mut Draw) -> bool {
     let owners = nodes(scenario, false).len() - 1;
     if scenario.get("cluster").is_none() || owners == 0 {
         return false;
@@ -119,6 +140,10 @@ fn shard_without_slots(scenario: &mut Value, _: &mut Draw) -> bool {
         let range = format!("{}-{}", first_slot(owner), first_slot(owner + 1) - 1);
         scenario["nodes"][owner]["slots"] = json!([range]);
     }
+    let node = nodes(scenario, false).swap_remove(*draw.entry(&[0, owners]));
+    let start = lengthen(scenario, 6_000);
+    let pause = json!({"pause": {"node": node, "lasts": draw.span(2_000, 5_900)}});
+    push_step(scenario, start, pause);
     true
 }
 
