@@ -305,7 +305,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
         ),
         (
             case("orphaned-replicas"),
-            ["7.0.15 is simulated as 7.2.7", "rebound behaviours"],
+            ["7.2.4 is simulated as 7.2.7", "rebound behaviours"],
         ),
         (unverified, ["nobody looked up", "dial_timeout"]),
     ] {

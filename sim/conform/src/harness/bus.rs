@@ -56,14 +56,21 @@ impl Harness {
             next += 1;
             vec![(HashSlot(at(next - 1)), HashSlot(at(next) - 1))]
         };
-        let spec = Arc::new(ClusterSpec {
+        let spec = ClusterSpec {
             slots: replica_of.iter().map(&mut deal).collect(),
             replica_of: replica_of.to_vec(),
             alone: vec![false; replica_of.len()],
             loaded: false,
             keys_per_tag,
             slots_move: true,
-        });
+        };
+        Harness::cluster_of(version, spec, tune)
+    }
+
+    /// Starts the cluster that `spec` describes.
+    pub fn cluster_of(version: &str, spec: ClusterSpec, tune: impl Fn(&mut Config)) -> Harness {
+        let spec = Arc::new(spec);
+        let replica_of = &spec.replica_of;
         let mut harness = Harness::unstarted(version, replica_of.len() as u16, tune);
         for (index, of) in replica_of.iter().enumerate() {
             let id = NodeId(index as u16);

@@ -177,7 +177,7 @@ impl<'a> MetricObserver<'a> {
             ClusterEvent::State {
                 state: ClusterHealth::Ok,
             } if self.down.remove(&node) => (None, "cluster_state becomes ok"),
-            // The model has no event for the state in which a node starts.
+            // The state in which a node starts is no change.
             ClusterEvent::State {
                 state: ClusterHealth::NotCovered | ClusterHealth::InMinority,
             } if self.down.insert(node) => (None, "cluster_state becomes fail"),

@@ -256,3 +256,19 @@ fn an_entry_serves_everybody_who_reads_the_stream_on_primary_and_replica() {
     );
     assert_eq!(harness.ask(writer, Command::XRead(9)), Some(Reply::Nil));
 }
+
+#[test]
+fn a_blocking_command_times_out_in_the_first_turn_after_its_deadline() {
+    let mut harness = Harness::with("8.0.1", 1, |config| config.hz = 1);
+    let (client, other) = (harness.connect(A), harness.connect(A));
+    let pop = Command::BlPop {
+        key: 1,
+        timeout_ms: 10,
+        write: WriteId(1),
+    };
+    assert_eq!(harness.ask(client, pop), None);
+    harness.advance(Duration::millis(100));
+    assert_eq!(harness.reply(client), None);
+    harness.ask(other, Command::Ping);
+    assert_eq!(harness.reply(client), Some(Reply::Nil));
+}

@@ -13,6 +13,7 @@ use crate::conformance::versions::CLUSTERS;
 
 mod by_version;
 mod elections;
+mod empty_shards;
 mod manual;
 mod membership;
 mod migration;

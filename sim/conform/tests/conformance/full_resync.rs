@@ -4,7 +4,7 @@ use rebound_conform::harness::{A, B, C, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
     AddressBook, Command, Config, DisklessLoad, ErrorKind, LinkState, NodeId, Persistence,
-    ProcessEvent, Reply, Resync, ServerEvent,
+    ProcessEvent, Reply, Resync, ServerEvent, WriteId,
 };
 
 fn link(harness: &Harness, node: NodeId) -> LinkState {
@@ -85,6 +85,9 @@ fn a_replica_loads_only_the_rdb_versions_that_it_knows() {
         ("9.1", "8.1", true),
         ("9.1", "6.2", false),
         ("8.0.1", "7.2.7", true),
+        ("8.0.1", "7.0", false),
+        ("9.1", "7.0", false),
+        ("7.0", "9.0", true),
         ("7.2.7", "6.2", false),
         ("6.2", "9.1", true),
         ("redis-7.4", "8.1", false),
@@ -260,4 +263,84 @@ fn a_promotion_forgets_when_the_link_went_down() {
         ),
         "{info:?}"
     );
+}
+
+#[test]
+fn a_snapshot_on_disk_is_sent_at_the_next_cron() {
+    let mut harness = resyncing("8.0.1", |config| {
+        config.repl_diskless_sync = Some(false);
+        config.hz = 1;
+    });
+    harness.advance(Duration::millis(100));
+    assert_eq!(link(&harness, B), LinkState::Sync);
+    harness.advance(Duration::secs(1));
+    assert_eq!(link(&harness, B), LinkState::Up);
+}
+
+#[test]
+fn without_save_points_a_snapshot_ends_with_its_last_replica() {
+    for (persistence, waits) in [(Persistence::None, false), (Persistence::LastSync, true)] {
+        let mut harness = resyncing("8.0.1", |config| {
+            config.repl_diskless_sync = Some(false);
+            config.snapshot_save = Duration::secs(5);
+            config.persistence = persistence;
+        });
+        let admin = harness.connect(B);
+        harness.ask(admin, Command::ReplicaOf(None));
+        harness.advance(Duration::secs(1));
+        harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+        harness.advance(Duration::secs(6));
+        assert_eq!(link(&harness, B) != LinkState::Up, waits, "{persistence:?}");
+    }
+}
+
+#[test]
+fn flushall_cancels_a_snapshot() {
+    let mut harness = resyncing("8.0.1", |config| config.snapshot_save = Duration::secs(5));
+    harness.advance(Duration::secs(3));
+    let admin = harness.connect(A);
+    harness.ask(admin, Command::FlushAll(WriteId::NONE));
+    harness.advance(Duration::secs(3));
+    assert_eq!(
+        (link(&harness, B), full_resyncs(&harness)),
+        (LinkState::Sync, 2)
+    );
+}
+
+#[test]
+fn a_replica_that_crashes_during_its_rewrite_has_its_old_append_only_file() {
+    for (version, rewrites) in [("8.0.1", true), ("9.0", true), ("9.1", false)] {
+        for (wait, is_early) in [(4, true), (8, false)] {
+            let mut harness = Harness::with(version, 2, |config| {
+                config.repl_diskless_sync_delay = Duration::ZERO;
+                config.snapshot_save = Duration::secs(3);
+                config.appendonly = true;
+            });
+            let admin = harness.connect(B);
+            harness.ask(admin, Command::ReplicaOf(None));
+            write(&mut harness, 1, Duration::millis(10));
+            harness.ask(admin, Command::ReplicaOf(Some(AddressBook::of(A))));
+            harness.advance(Duration::secs(wait));
+            assert_eq!(link(&harness, B), LinkState::Up, "{version}");
+            harness.kill(B);
+            harness.start(B);
+            let is_empty = harness.server(B).data().keys().next().is_none();
+            assert_eq!(is_empty, rewrites && is_early, "{version} after {wait} s");
+        }
+    }
+}
+
+#[test]
+fn a_primary_frees_its_backlog_after_an_hour_without_replicas() {
+    for (away, resyncs) in [(3_590, 0), (3_610, 1)] {
+        let mut harness = Harness::with("8.0.1", 2, |config| {
+            config.persistence = Persistence::Everything;
+            config.hz = 1;
+        });
+        harness.kill(B);
+        harness.advance(Duration::secs(away));
+        harness.start(B);
+        harness.advance(Duration::secs(1));
+        assert_eq!(full_resyncs(&harness), resyncs, "after {away} s");
+    }
 }

@@ -8,6 +8,7 @@ mod connections;
 mod faults;
 mod full_resync;
 mod gates;
+mod good_replicas;
 mod handover;
 mod keyspace;
 mod loading;

@@ -4,7 +4,7 @@ use rebound_conform::harness::{A, B, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
     AppendFsync, Command, Config, ConfigSetting, NodeId, Parameter, Persistence, Reply, Resync,
-    ServerEvent, Shutdown,
+    ServerEvent, Shutdown, WriteId,
 };
 
 /// Writes a new key on `A` every 100 ms, starting with `keys.start`.
@@ -126,4 +126,18 @@ fn without_save_points_a_shutdown_saves_nothing() {
     harness.ask(admin, Command::Shutdown(how));
     harness.kill(A);
     assert_eq!(keys_after_start(&mut harness, A), 0);
+}
+
+#[test]
+fn flushall_replaces_the_rdb_file() {
+    let save_points = |config: &mut Config| config.save = Some("1 1".parse().expect("save points"));
+    let mut harness = Harness::with("8.0.1", 2, save_points);
+    write(&mut harness, 0..5);
+    harness.advance(Duration::secs(3));
+    let admin = harness.connect(A);
+    harness.ask(admin, Command::FlushAll(WriteId::NONE));
+    for node in [A, B] {
+        harness.kill(node);
+        assert_eq!(keys_after_start(&mut harness, node), 0);
+    }
 }

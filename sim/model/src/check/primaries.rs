@@ -58,9 +58,6 @@ struct TrackedNode {
     down: bool,
     /// In a cluster: it has paused writes for a manual failover.
     paused: bool,
-    /// In a cluster: it has restarted and answers `CLUSTERDOWN` until its state first becomes `ok`
-    /// (`clusterInit` starts in `CLUSTER_FAIL`, 8.0.1, cluster_legacy.c).
-    starting: bool,
 }
 
 impl TrackedNode {
@@ -68,7 +65,6 @@ impl TrackedNode {
         standing: NodeAvailability::Gone,
         down: false,
         paused: false,
-        starting: false,
     };
 
     fn serves(self) -> bool {
@@ -76,7 +72,7 @@ impl TrackedNode {
     }
 
     fn accepts_writes(self) -> bool {
-        self.serves() && !self.paused && !self.starting
+        self.serves() && !self.paused
     }
 }
 
@@ -98,7 +94,6 @@ pub struct PrimaryTracker {
     accepting: Vec<NodeId>,
     /// The shard whose primaries the last event changed.
     changed: Option<Shard>,
-    is_cluster: bool,
 }
 
 impl PrimaryTracker {
@@ -114,7 +109,6 @@ impl PrimaryTracker {
             serving: Vec::new(),
             accepting: Vec::new(),
             changed: None,
-            is_cluster: plan.cluster.is_some(),
         }
     }
 
@@ -148,10 +142,7 @@ impl PrimaryTracker {
                 NodeAvailability::Primary | NodeAvailability::Replica => {
                     self.nodes[usize::from(node.0)]
                 }
-                NodeAvailability::Gone => TrackedNode {
-                    starting: self.is_cluster,
-                    ..TrackedNode::NOTHING
-                },
+                NodeAvailability::Gone => TrackedNode::NOTHING,
             };
             (node, TrackedNode { standing, ..before })
         } else if let Event::Node(node, ServerEvent::Cluster(what)) = *event {
@@ -184,7 +175,7 @@ impl PrimaryTracker {
         match what {
             ClusterEvent::State { state } => Some(TrackedNode {
                 down: state != ClusterHealth::Ok,
-                starting: false,
+
                 ..before
             }),
             ClusterEvent::ManualFailoverStarted { replica } if replica != node => {

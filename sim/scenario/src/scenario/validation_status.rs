@@ -17,6 +17,7 @@ impl Plan {
             BaseVersion::V7_2_7 | BaseVersion::V8_1_1 => self.cluster.is_some(),
             BaseVersion::V6_2_7
             | BaseVersion::V6_2
+            | BaseVersion::V7_0
             | BaseVersion::V8_0_0Rc1
             | BaseVersion::V8_0_1
             | BaseVersion::V8_0_9

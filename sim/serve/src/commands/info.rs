@@ -15,6 +15,7 @@ impl CommandCall<'_> {
     pub(super) fn version(&self) -> &'static str {
         match self.server.behaviour.base {
             BaseVersion::V6_2 => "6.2.14",
+            BaseVersion::V7_0 => "7.0.15",
             BaseVersion::V8_0_0Rc1 => "7.9.240",
             BaseVersion::V8_1 => "8.1.8",
             BaseVersion::V9_0 => "9.0.5",

@@ -61,7 +61,7 @@ fn describe(call: &CommandCall, name: &'static str) -> RespFrame {
     let mut fields = vec![RespFrame::text(name), RespFrame::Integer(arity), set];
     fields.extend(keys.range().map(RespFrame::Integer));
     fields.push(RespFrame::Set(Vec::new()));
-    if call.server.behaviour.base >= BaseVersion::V7_2_7 {
+    if call.server.behaviour.base >= BaseVersion::V7_0 {
         let is_own =
             |spec: &&ServedCommand| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
         let subcommands = call.commands().filter(is_own);

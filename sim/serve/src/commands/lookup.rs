@@ -61,8 +61,9 @@ impl ServedCommand {
     fn exists_in(&self, behaviour: &Behaviour) -> bool {
         match self.name {
             "client|capa" => behaviour.capa,
-            "client|setinfo" | "command|docs" | "cluster|shards" | "eval_ro" | "evalsha_ro" => {
-                behaviour.base >= BaseVersion::V7_2_7
+            "client|setinfo" => behaviour.base >= BaseVersion::V7_2_7,
+            "command|docs" | "cluster|shards" | "eval_ro" | "evalsha_ro" => {
+                behaviour.base >= BaseVersion::V7_0
             }
             _ => true,
         }
@@ -111,7 +112,7 @@ impl CommandCall<'_> {
 
     fn unknown(&self) -> CommandError {
         let (name, arguments) = (&self.args[0], &self.args[1..]);
-        let is_6_2 = self.server.behaviour.base < BaseVersion::V7_2_7;
+        let is_6_2 = self.server.behaviour.base < BaseVersion::V7_0;
         let mut what = name.to_string().to_ascii_uppercase();
         let text = if self.server.server_kind().subcommands(name).next().is_some() {
             let Some(second) = arguments.first() else {

@@ -98,7 +98,7 @@ pub(super) fn publish(call: &mut CommandCall, node: &mut Node) -> HandlerResult 
         .insert(message, (channel.clone(), text.clone()));
     let (here, own) = node.connection();
     // `_addReplyToBufferOrList` (7.2.7, networking.c:420) sends the publisher's copy after the reply.
-    if call.server.behaviour.base >= BaseVersion::V7_2_7 && subscribers.contains(&own) {
+    if call.server.behaviour.base >= BaseVersion::V7_0 && subscribers.contains(&own) {
         let frames = call.client.mode.deliveries(channel, text);
         call.client.own_messages.insert(message, frames);
     }

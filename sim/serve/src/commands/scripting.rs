@@ -192,7 +192,7 @@ impl RunningScript<'_> {
         {
             if base >= BaseVersion::V9_1 {
                 *text += &format!(" script: on @user_script:{line}.");
-            } else if base >= BaseVersion::V7_2_7 {
+            } else if base >= BaseVersion::V7_0 {
                 *text += &format!(" script: {}, on @user_script:{line}.", self.sha);
             }
         }

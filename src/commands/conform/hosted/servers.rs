@@ -64,30 +64,53 @@ impl HostedServers {
     /// Returns the real servers for `plan`, with `server` as the default binary.
     ///
     /// A node with its own `behaviour` gets the first binary of that version. If no binary has
-    /// that version, the field is removed from `plan` and reported as ignored.
+    /// that version, or the initial sync would fail, the field is removed from `plan` and reported
+    /// as ignored.
     pub(super) fn assign(
         &self,
         server: usize,
         plan: &mut Plan,
     ) -> Result<(&'static Behaviour, Vec<UnsupportedPart>), Failure> {
         let (mut overrides, mut left_out) = (Vec::new(), Vec::new());
-        for (index, node) in plan.nodes.iter_mut().enumerate() {
-            let Some(own) = node.behaviour else {
+        let default = self.binaries[server].behaviour;
+        for index in 0..plan.nodes.len() {
+            let Some(own) = plan.nodes[index].behaviour else {
                 continue;
             };
             let is_own = |binary: &ServerBinary| {
                 Behaviour::of_server(&binary.version).is_some_and(|of| of.name == own.name)
             };
-            if let Some(other) = self.binaries.iter().position(is_own) {
-                overrides.push((node.name.clone(), other));
-            } else {
-                node.behaviour = None;
-                left_out.push(UnsupportedPart {
-                    place: format!("nodes[{index}].behaviour"),
-                    why: format!("no --server has version {}", own.name),
-                });
-            }
+            let why = match self.binaries.iter().position(is_own) {
+                None => format!("no --server has version {}", own.name),
+                Some(_) if !can_sync(plan, index, default) => {
+                    format!(
+                        "a replica cannot load its primary's snapshot with version {}",
+                        own.name
+                    )
+                }
+                Some(other) => {
+                    overrides.push((plan.nodes[index].name.clone(), other));
+                    continue;
+                }
+            };
+            plan.nodes[index].behaviour = None;
+            let place = format!("nodes[{index}].behaviour");
+            left_out.push(UnsupportedPart { place, why });
         }
         Ok((self.behaviour((server, overrides))?, left_out))
     }
+}
+
+/// Returns whether the node at `index` can sync from its primary, and its replicas from it.
+fn can_sync(plan: &Plan, index: usize, default: &Behaviour) -> bool {
+    let base = |node: usize| {
+        plan.nodes[node]
+            .behaviour
+            .map_or(default.base, |own| own.base)
+    };
+    let links = plan.nodes.iter().enumerate();
+    links
+        .filter_map(|(replica, node)| Some((replica, usize::from(node.replica_of?.0))))
+        .filter(|(replica, primary)| *replica == index || *primary == index)
+        .all(|(replica, primary)| base(replica).can_sync_from(base(primary)))
 }

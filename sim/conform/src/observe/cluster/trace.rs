@@ -258,9 +258,9 @@ fn milestone_of(
         ClusterEvent::Reachable { peer } => ClusterMilestoneKind::TakesBack(name_of(peer)),
         ClusterEvent::State { state } => match state {
             ClusterHealth::Ok => ClusterMilestoneKind::Up,
-            ClusterHealth::Starting | ClusterHealth::NotCovered | ClusterHealth::InMinority => {
-                ClusterMilestoneKind::Down
-            }
+            // A server does not log the state in which it starts.
+            ClusterHealth::Starting => return None,
+            ClusterHealth::NotCovered | ClusterHealth::InMinority => ClusterMilestoneKind::Down,
         },
         ClusterEvent::CannotFailOver { why } => match why {
             rebound_sim::valkey::CannotFailOver::Expired => ClusterMilestoneKind::Expires,

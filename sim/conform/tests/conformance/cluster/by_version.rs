@@ -321,8 +321,13 @@ fn in_9_1_a_replica_that_has_moved_makes_the_next_election_hasty() {
         write(&mut harness, B);
         forget(&mut harness);
         harness.delay_bus(Duration::millis(5));
+        // E must not be able to report this failure before A plans its election.
+        harness.partition_bus(A, E);
         harness.kill(B);
-        harness.advance(TIMEOUT.times(3));
+        let plans = |node, what| node == A && matches!(what, ClusterEvent::ElectionPlanned { .. });
+        until_seen(&mut harness, TIMEOUT.times(3), plans);
+        harness.heal_bus();
+        harness.advance(TIMEOUT);
         assert!(harness.is_primary(A), "{version}");
         let delay = planned(&harness, A).first().expect("a plan").0;
         assert_eq!(delay == 0, hasty, "{version}: {delay}");

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::valkey::{MessageId, ReplOp, StreamEntry, WriteId};
-use rebound_engine::{PackedRows, memory};
+use rebound_engine::{PackedRows, Time, memory};
 
 /// The number of entries that are kept unpacked. A backlog of 64 MB has millions.
 const RECENT_ENTRIES: usize = 1 << 17;
@@ -25,6 +25,8 @@ pub(super) struct Backlog {
     is_missing: bool,
     /// The offset at which the replicas' output buffers were last checked.
     pub(super) checked: u64,
+    /// `repl_no_replicas_since`, as `replicationCron` has noticed it.
+    pub(super) unused_since: Option<Time>,
 }
 
 impl Backlog {
@@ -36,6 +38,7 @@ impl Backlog {
         self.end = offset;
         self.is_missing = false;
         self.checked = offset;
+        self.unused_since = None;
     }
 
     pub(super) fn starts_at(&self, offset: u64) -> bool {

@@ -209,8 +209,10 @@ impl Server {
         let from_aof = restarted
             && turn.config.appendonly
             && turn.config.persistence != Persistence::Everything;
-        let loses_history =
-            from_aof || (primary.is_none() && restarted && !turn.behaviour.redis.history_is_loaded);
+        let without_file = restarted && turn.config.persistence == Persistence::None;
+        let loses_history = from_aof
+            || without_file
+            || (primary.is_none() && restarted && !turn.behaviour.redis.history_is_loaded);
         let offset = if loses_history {
             0
         } else {
@@ -249,9 +251,9 @@ impl Server {
             self.backlog.forget();
         }
         // `loadDataFromDisk` caches a primary only from an RDB file. Otherwise `PSYNC ? -1`
-        // follows.
-        let without_file = restarted && turn.config.persistence == Persistence::None;
-        if primary.is_some() && !without_file && !from_aof {
+        // follows, except in a cluster: `clusterCron` (8.0.1, cluster_legacy.c:5079) sets the primary
+        // as for a demotion, which caches the node's own replication ID.
+        if primary.is_some() && (!loses_history || self.cluster.is_some()) {
             self.cached = Some((self.replid, self.offset));
         }
         match start {

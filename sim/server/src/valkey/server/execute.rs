@@ -9,8 +9,8 @@ use crate::valkey::pause::{PausePurpose, PausedActions};
 use crate::valkey::sentinel_messages::{EVENTS, HELLO};
 use crate::valkey::{
     Command, CommandKind, ConfigSetting, ErrorKind, ErrorWording, InjectedDefect, Message,
-    MessageId, ReplOp, Reply, RequestTag, ServerEvent, StoredValue, WriteId, WriteResult,
-    shard_channel_key,
+    MessageId, Parameter, ReplOp, Reply, RequestTag, ServerEvent, StoredValue, WriteId,
+    WriteResult, shard_channel_key,
 };
 use rebound_engine::Duration;
 
@@ -319,6 +319,12 @@ impl Server {
         let before = (turn.config.appendonly, turn.config.appendfsync);
         setting.apply(turn.config);
         self.append_only_changed(before, turn.config);
+        if matches!(
+            setting.parameter,
+            Parameter::MinReplicasToWrite | Parameter::MinReplicasMaxLag
+        ) {
+            self.refresh_good_replicas(turn);
+        }
         Reply::Ok
     }
 
@@ -346,6 +352,9 @@ impl Server {
             Ok(WriteResult::First) => {}
         }
         self.touch_watched(op);
+        if let ReplOp::FlushAll(_) = op {
+            self.reset_rdb_file(turn);
+        }
         if !turn.has(InjectedDefect::WritesNotReplicated) {
             self.propagate(op);
         }

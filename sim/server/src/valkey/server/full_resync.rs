@@ -110,9 +110,10 @@ impl Server {
             closed: _,
         } = self.link.repl_state
         {
+            self.suspend_append_only_file(turn.config);
             self.replace_data(turn.snapshots.get(snapshot), offset, turn);
             self.replid = replid;
-            self.persist_resync(from_file, turn.config);
+            self.persist_resync(from_file);
         }
     }
 

@@ -165,7 +165,8 @@ impl Server {
     /// the connection closed meanwhile, the replica notices now and can resync partially from the
     /// loaded offset.
     pub(super) fn finish_loading(&mut self, turn: &mut EventLoopTurn<'_>) {
-        if self.loads_from_socket() {
+        let from_file = !self.loads_from_socket();
+        if !from_file {
             if let ReplState::Transfer(..) = self.link.repl_state {
                 // The read has timed out.
                 turn.effects.push(Effect::LinkClose(self.link.number));
@@ -179,6 +180,7 @@ impl Server {
             self.cron_loops += turn.now.since(loading.since).0.div_ceil(period);
         }
         if let ReplState::Received { closed, .. } = self.link.repl_state {
+            self.rewrite_after_resync(from_file, turn);
             self.link.repl_state = ReplState::Connected;
             self.link.last_io = turn.now;
             if closed {

@@ -236,9 +236,12 @@ impl Server {
     }
 
     /// Accepts a connection that the kernel has completed. Returns `None` at `maxclients`, in which
-    /// case the caller must close it.
+    /// case the caller must close it. The link to the primary and the cluster bus count as well
+    /// (`acceptCommonHandler`, 8.0.1, networking.c:1403).
     pub fn accept(&mut self, peer: HostId, config: &Config) -> Option<ConnSlot> {
-        let open = self.clients.len() - self.free.len();
+        let link = usize::from(self.link.state() == LinkState::Up);
+        let bus = (self.cluster.as_ref()).map_or(0, |cluster| cluster.reserved_connections());
+        let open = self.clients.len() - self.free.len() + link + bus;
         (open <= config.maxclients as usize).then(|| self.open_slot(peer))
     }
 
@@ -294,6 +297,9 @@ impl Server {
     }
 
     /// Returns the time of the next timer, at which the server needs a turn even without input.
+    ///
+    /// The timeout of a blocking command is no timer. It ends in the first turn after its deadline
+    /// (`handleBlockedClientsTimeout`, 8.0.1, timeout.c:131).
     #[inline(always)]
     pub fn next_wake(&self) -> Time {
         if let Some(loading) = self.loading {
@@ -313,7 +319,7 @@ impl Server {
         for replica in &self.replicas {
             next = next.min(replica.next_step());
         }
-        next.min(self.blocked.next_deadline())
+        next
     }
 
     /// Runs one turn of the event loop, and returns its duration.
@@ -632,5 +638,6 @@ impl Server {
             }
         }
         self.link.last_io = now;
+        self.backlog.unused_since = None;
     }
 }

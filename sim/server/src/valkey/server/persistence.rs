@@ -56,6 +56,8 @@ pub(super) struct SaveSchedule {
     last_fsync: Time,
     /// A full resync has closed the append-only file and has not completed.
     is_append_suspended: bool,
+    /// The time at which the child process that rewrites the suspended file is done.
+    rewrite_until: Option<Time>,
     child: Option<Box<BackgroundSave>>,
 }
 
@@ -74,6 +76,11 @@ impl SaveSchedule {
     pub(super) fn count(&mut self, op: ReplOp) {
         let changes = op.key().is_some() || matches!(op, ReplOp::FlushAll(_) | ReplOp::Import(..));
         self.changes += u64::from(changes);
+    }
+
+    /// Ends a `BGSAVE` without a result.
+    pub(super) fn cancel_background_save(&mut self) {
+        self.child = None;
     }
 
     /// Resets the counters if `config` has no rule that reads them.
@@ -95,6 +102,18 @@ impl Server {
         self.saves.child = None;
     }
 
+    /// The part of `FLUSHALL` that concerns files (`flushAllDataAndResetRDB`, 8.0.1, db.c:691). It
+    /// runs before the command is propagated.
+    #[cold]
+    pub(super) fn reset_rdb_file(&mut self, turn: &EventLoopTurn<'_>) {
+        self.cancel_snapshot();
+        if has_save_points(turn.config) {
+            self.save();
+            self.saves.saved_changes = self.saves.changes;
+            self.saves.last_save = turn.now;
+        }
+    }
+
     /// `rdbSaveBackground`. The file replaces the old one after `snapshot-save`.
     pub(super) fn start_background_save(&mut self, turn: &EventLoopTurn<'_>) {
         self.saves.child = Some(Box::new(BackgroundSave {
@@ -111,9 +130,14 @@ impl Server {
 
     /// `hasActiveChildProcess`: a server writes only one snapshot at a time.
     pub(super) fn has_child(&self) -> bool {
-        let mut states = self.replicas.iter().map(|replica| replica.state);
         self.saves.child.is_some()
-            || states.any(|state| matches!(state, ReplicaState::Saving { .. }))
+            || self.saves.rewrite_until.is_some()
+            || self.saves_for_replicas()
+    }
+
+    fn saves_for_replicas(&self) -> bool {
+        let mut states = self.replicas.iter().map(|replica| replica.state);
+        states.any(|state| matches!(state, ReplicaState::Saving { .. }))
     }
 
     /// `checkChildrenDone` (8.0.1, server.c)
@@ -126,9 +150,31 @@ impl Server {
         }
     }
 
+    /// Handles the end of the child processes that `serverCron` waits for.
+    fn check_children_done(&mut self, turn: &mut EventLoopTurn<'_>) {
+        // Without save points, `freeClient` (8.0.1, networking.c:1748) kills a `BGSAVE` that no
+        // replica waits for.
+        let is_abandoned = self.saves.child.is_some()
+            && !has_save_points(turn.config)
+            && !self.saves_for_replicas();
+        if is_abandoned {
+            self.saves.child = None;
+            self.start_pending_snapshot(turn);
+        }
+        if self
+            .saves
+            .rewrite_until
+            .is_some_and(|until| until <= turn.now)
+        {
+            self.resume_append_only_file();
+            self.start_pending_snapshot(turn);
+        }
+        self.finish_background_save(turn);
+    }
+
     /// The part of `serverCron` that starts a `BGSAVE` at a save point (8.0.1, server.c:1387).
     pub(super) fn save_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
-        self.finish_background_save(turn);
+        self.check_children_done(turn);
         let Some(points) = &turn.config.save else {
             return;
         };
@@ -144,15 +190,30 @@ impl Server {
 
     /// Updates the files after a full resync (`readSyncBulkPayload`, 8.0.1, replication.c:2161).
     /// A snapshot that was loaded from the socket leaves the old RDB file in place.
-    pub(super) fn persist_resync(&mut self, from_file: bool, config: &Config) {
+    pub(super) fn persist_resync(&mut self, from_file: bool) {
         self.saves.child = None;
         if from_file {
             self.save();
         } else {
             self.saves.changes += 1;
         }
-        self.saves.is_append_suspended = config.appendonly;
-        self.resume_append_only_file();
+    }
+
+    /// `restartAOFAfterSYNC` (8.0.1, replication.c:2422) rewrites the append-only file, which takes
+    /// as long as a snapshot. Until then the file has the old data, and no other snapshot starts.
+    pub(super) fn rewrite_after_resync(&mut self, from_file: bool, turn: &EventLoopTurn<'_>) {
+        if from_file && turn.behaviour.base.reuses_snapshot_as_aof() {
+            self.resume_append_only_file();
+        } else if self.saves.is_append_suspended {
+            self.saves.rewrite_until = Some(turn.now + turn.config.snapshot_save);
+        }
+    }
+
+    /// Completes a rewrite that is in progress. A real server refuses to shut down before that.
+    pub(super) fn complete_rewrite(&mut self) {
+        if self.saves.rewrite_until.is_some() {
+            self.resume_append_only_file();
+        }
     }
 
     /// `flushAppendOnlyFile` (8.0.1, aof.c:1058), in `beforeSleep`.
@@ -235,6 +296,7 @@ impl Server {
 
     /// `stopAppendOnly`, before a full resync touches the data, and at a shutdown.
     pub(super) fn suspend_append_only_file(&mut self, config: &Config) {
+        self.saves.rewrite_until = None;
         if config.appendonly && !self.saves.is_append_suspended {
             self.sync_append_only_file();
             self.stop_appending(config);
@@ -242,11 +304,20 @@ impl Server {
         }
     }
 
-    /// `restartAOFAfterSYNC` rewrites a suspended file, after a full resync or a promotion.
+    /// Replaces a suspended file with the dataset, at the end of a rewrite or at a promotion.
     pub(super) fn resume_append_only_file(&mut self) {
+        self.saves.rewrite_until = None;
         if std::mem::take(&mut self.saves.is_append_suspended) {
             self.sync_append_only_file();
         }
+    }
+}
+
+/// Returns whether the configuration has save points (`saveparamslen`).
+pub(super) fn has_save_points(config: &Config) -> bool {
+    match &config.save {
+        Some(points) => !points.0.is_empty(),
+        None => config.persistence != Persistence::None,
     }
 }
 

@@ -233,7 +233,6 @@ impl Server {
             return;
         }
         self.link.repl_state = ReplState::ReceivePing;
-        self.link.last_io = turn.now;
         self.send_primary(Command::Ping, turn);
     }
 
@@ -583,6 +582,9 @@ impl Server {
                     let _ = self.data.apply(entry.op);
                 }
                 self.touch_watched(entry.op);
+                if let ReplOp::FlushAll(_) = entry.op {
+                    self.reset_rdb_file(turn);
+                }
             }
         }
         let before = self.offset;

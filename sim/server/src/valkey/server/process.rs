@@ -9,7 +9,6 @@ use crate::valkey::{
     GateVerdict, InjectedDefect, LinkState, RedirectDuringFailover, RedirectInMulti, Reply,
     Request, RequestTag, ServerEvent,
 };
-use rebound_engine::Duration;
 
 /// A single gate's decision on a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -259,13 +258,7 @@ impl Server {
                 }
             }
             Gate::MinReplicas => {
-                // `checkGoodReplicasStatus` (8.0.1, replication.c:4225)
-                if turn.config.min_replicas_to_write > 0
-                    && turn.config.min_replicas_max_lag > Duration::ZERO
-                    && flags.any(Flags::WRITE)
-                    && self.primary.is_none()
-                    && self.good_replicas(turn) < turn.config.min_replicas_to_write
-                {
+                if self.lacks_good_replicas(turn.config) && flags.any(Flags::WRITE) {
                     return GateDecision::Reject(ErrorKind::NoReplicas);
                 }
             }

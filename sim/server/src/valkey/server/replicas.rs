@@ -3,13 +3,16 @@
 use super::output_buffers::OutputBuffer;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::{
-    Addr, Demotion, EmptyReplStreamRule, FailoverState, Message, ReplOp, Reply, RequestTag,
+    Addr, Config, Demotion, EmptyReplStreamRule, FailoverState, Message, ReplOp, Reply, RequestTag,
     SnapshotId,
 };
 use rebound_engine::{Duration, Time};
 
 /// The silence after which a replica, which acknowledges once a second, counts as not reading.
 const ACK_OVERDUE: Duration = Duration::secs(2);
+
+/// The default of `repl-backlog-ttl`.
+const BACKLOG_TTL: Duration = Duration::secs(3_600);
 
 /// A replica's state at its primary.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -56,6 +59,8 @@ pub(super) struct Replica {
     pub(super) sent: u64,
     /// The offset at which its stream started.
     pub(super) stream_start: u64,
+    /// It was counted by the last `refreshGoodReplicasCount`.
+    pub(super) is_good: bool,
 }
 
 impl Replica {
@@ -76,6 +81,11 @@ impl Replica {
     /// Returns the time of the replica's next state change that needs no input.
     pub(super) fn next_step(&self) -> Time {
         match self.state {
+            // `serverCron` notices that the file is complete.
+            ReplicaState::Saving {
+                target: SnapshotTarget::Disk,
+                ..
+            } => Time::NEVER,
             ReplicaState::Saving { until, .. } => until,
             ReplicaState::WaitSave { .. } | ReplicaState::WaitAck | ReplicaState::Online => {
                 Time::NEVER
@@ -104,14 +114,45 @@ impl Server {
         self.replicas.iter().filter(reached).count() as u32
     }
 
-    /// Returns the number of replicas that count for `min-replicas-to-write`.
-    pub(super) fn good_replicas(&self, turn: &EventLoopTurn<'_>) -> u32 {
-        let good = |replica: &&Replica| {
-            replica.is_online()
-                && self.clock.seconds(replica.acked_at, turn.now)
-                    <= turn.config.min_replicas_max_lag
+    /// `refreshGoodReplicasCount` (8.0.1, replication.c:4207). It runs in `replicationCron`, when a
+    /// replica comes online, and after `CONFIG SET`. An acknowledgement alone changes nothing.
+    pub(super) fn refresh_good_replicas(&mut self, turn: &EventLoopTurn<'_>) {
+        for replica in &mut self.replicas {
+            let lag = self.clock.seconds(replica.acked_at, turn.now);
+            replica.is_good = replica.is_online() && lag <= turn.config.min_replicas_max_lag;
+        }
+    }
+
+    /// Returns whether `min-replicas-to-write` forbids writes (`checkGoodReplicasStatus`, 8.0.1,
+    /// replication.c:4225).
+    #[inline]
+    pub(super) fn lacks_good_replicas(&self, config: &Config) -> bool {
+        let good = || {
+            self.replicas
+                .iter()
+                .filter(|replica| replica.is_good)
+                .count()
         };
-        self.replicas.iter().filter(good).count() as u32
+        config.min_replicas_to_write > 0
+            && config.min_replicas_max_lag > Duration::ZERO
+            && self.primary.is_none()
+            && good() < config.min_replicas_to_write as usize
+    }
+
+    /// Frees the backlog of a primary that has had no replica for `repl-backlog-ttl`, and starts a
+    /// new history (`replicationCron`, 8.0.1, replication.c:4627).
+    fn expire_backlog(&mut self, turn: &mut EventLoopTurn<'_>) {
+        if self.primary.is_some() || !self.replicas.is_empty() || self.backlog.is_missing() {
+            self.backlog.unused_since = None;
+            return;
+        }
+        let since = *self.backlog.unused_since.get_or_insert(turn.now);
+        if self.clock.longer_than(BACKLOG_TTL, since, turn.now) {
+            self.replid = self.new_replid();
+            self.replid2 = None;
+            self.backlog.forget();
+            self.trace_role(turn);
+        }
     }
 
     /// `REPLCONF ACK`, which gets no reply.
@@ -254,6 +295,8 @@ impl Server {
             self.replicas.retain(|replica| replica.slot != slot);
             self.close_asap(slot);
         }
+        self.expire_backlog(turn);
         self.start_pending_snapshot(turn);
+        self.refresh_good_replicas(turn);
     }
 }

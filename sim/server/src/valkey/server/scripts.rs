@@ -64,8 +64,7 @@ impl Server {
                 ErrorWording::V9_1 => ErrorKind::ScriptReadOnlyUnnamed,
             });
         }
-        let wanted = turn.config.min_replicas_to_write;
-        if wanted == 0 || self.good_replicas(turn) >= wanted {
+        if !self.lacks_good_replicas(turn.config) {
             return Ok(());
         }
         Err(match wording {

@@ -3,12 +3,13 @@
 //!
 //! A shutdown ignores a failover in progress. 6.2 does not wait for replicas.
 
+use super::persistence::has_save_points;
 use super::replicas::Replica;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    BaseVersion, BlockedClients, ClusterFailover, Config, ErrorKind, NodeId, Persistence,
-    ProcessEvent, ReplOp, Reply, RequestTag, ServerEvent, Shutdown,
+    BaseVersion, BlockedClients, ClusterFailover, ErrorKind, NodeId, ProcessEvent, ReplOp, Reply,
+    RequestTag, ServerEvent, Shutdown,
 };
 use rebound_engine::Time;
 
@@ -169,9 +170,10 @@ impl Server {
         if how.failover {
             self.hand_over_on_shutdown(turn);
         }
-        if !how.nosave && self.loading.is_none() && (how.save || saves(turn.config)) {
+        if !how.nosave && self.loading.is_none() && (how.save || has_save_points(turn.config)) {
             self.save();
         }
+        self.complete_rewrite();
         self.suspend_append_only_file(turn.config);
         // `flushReplicasOutputBuffers`
         self.flush_replicas(turn);
@@ -206,21 +208,12 @@ impl Server {
     }
 }
 
-/// Returns whether the configuration has save points.
-fn saves(config: &Config) -> bool {
-    match config.persistence {
-        Persistence::None => false,
-        Persistence::LastSync | Persistence::Everything => {
-            (config.save.as_ref()).is_none_or(|points| !points.0.is_empty())
-        }
-    }
-}
-
 /// `SHUTDOWN FAILOVER` is new in 9.0 (PR 1091, PR 2292).
 fn has_failover(base: BaseVersion) -> bool {
     match base {
         BaseVersion::V6_2_7
         | BaseVersion::V6_2
+        | BaseVersion::V7_0
         | BaseVersion::V7_2_7
         | BaseVersion::V8_0_0Rc1
         | BaseVersion::V8_0_1

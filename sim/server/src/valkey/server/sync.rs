@@ -73,6 +73,7 @@ impl Server {
             acked_at: turn.now,
             sent: 0,
             stream_start: offset.saturating_sub(1),
+            is_good: false,
         };
         let how = self.try_partial_resync(replid, offset, turn);
         if let Some(peer) = self.clients[slot.0 as usize].peer {
@@ -82,6 +83,7 @@ impl Server {
         if how == Resync::Partial {
             replica.sent = offset - 1;
             self.replicas.push(replica);
+            self.refresh_good_replicas(turn);
             let replid = self.replid;
             let epoch = self.advertised_epoch(turn);
             if !(failover && turn.has(InjectedDefect::PromotionUnanswered)) {
@@ -225,15 +227,30 @@ impl Server {
         }
     }
 
-    /// Sends snapshots that have been written, and starts the next one.
+    /// `killRDBChild`: cancels the snapshot that is being written, and disconnects the replicas that
+    /// wait for it (`updateReplicasWaitingBgsave`).
+    pub(super) fn cancel_snapshot(&mut self) {
+        self.saves.cancel_background_save();
+        let is_saving =
+            |replica: &mut Replica| matches!(replica.state, ReplicaState::Saving { .. });
+        for replica in self.replicas.extract_if(.., is_saving).collect::<Vec<_>>() {
+            self.close_asap(replica.slot);
+        }
+    }
+
+    /// Sends snapshots that have been written, and starts the next one. A file is sent once
+    /// `serverCron` has seen its child process end (`checkChildrenDone`, 8.0.1, server.c:1383).
     #[inline]
     pub(super) fn advance_snapshots(&mut self, turn: &mut EventLoopTurn<'_>) {
         let mut has_ended = false;
         for replica in &mut self.replicas {
             if let ReplicaState::Saving {
-                until, snapshot, ..
+                until,
+                snapshot,
+                target,
             } = replica.state
                 && until <= turn.now
+                && (target != SnapshotTarget::Disk || self.next_cron <= turn.now)
             {
                 replica.state = ReplicaState::WaitAck;
                 replica.acked_at = turn.now;
@@ -243,6 +260,7 @@ impl Server {
             }
         }
         if has_ended {
+            self.refresh_good_replicas(turn);
             self.finish_background_save(turn);
             self.start_pending_snapshot(turn);
         }

@@ -121,12 +121,6 @@ impl BlockedQueue {
         self.queue.len()
     }
 
-    /// Returns the earliest deadline, or [`Time::NEVER`].
-    #[inline]
-    pub(super) fn next_deadline(&self) -> Time {
-        self.deadlines.first().map_or(Time::NEVER, |(at, _)| *at)
-    }
-
     /// Returns the clients that have timed out, and those in `WAIT` that have enough replicas,
     /// newest first. `acknowledged` counts the replicas at an offset, and must not increase with
     /// the offset.
@@ -233,7 +227,7 @@ mod tests {
         queue.push(ConnSlot(2), list(4, Time::NEVER));
         queue.push(ConnSlot(3), wait);
         queue.push(ConnSlot(4), list(7, Time(90)));
-        assert_eq!(queue.next_deadline(), Time(50));
+
         let on_key: Vec<_> = queue.on_key(4).collect();
         assert_eq!(on_key, [ConnSlot(1), ConnSlot(2)]);
         assert_eq!(queue.due(Time(49), |_| 0), []);
@@ -242,7 +236,7 @@ mod tests {
             [ConnSlot(4), ConnSlot(3), ConnSlot(1)]
         );
         queue.remove(first, list(4, Time(50)));
-        assert_eq!(queue.next_deadline(), Time(70));
+        assert_eq!(queue.due(Time(69), |_| 0), []);
         assert_eq!(queue.on_key(4).next(), Some(ConnSlot(2)));
         assert_eq!(
             queue.newest_first(),

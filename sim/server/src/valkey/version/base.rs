@@ -42,13 +42,16 @@ pub enum BaseVersion {
     Redis8_6,
     /// Redis 8.8.
     Redis8_8,
+    /// Redis 7.0.
+    V7_0,
 }
 
 rebound_engine::hashed!(list BaseVersion::VARIANTS);
 
 impl Ord for BaseVersion {
     fn cmp(&self, other: &BaseVersion) -> Ordering {
-        let key = |base: BaseVersion| (base.is_valkey_after_fork(), base as u8);
+        let key =
+            |base: BaseVersion| (base.is_after_7_0(), base.is_valkey_after_fork(), base as u8);
         key(*self).cmp(&key(*other))
     }
 }
@@ -60,7 +63,7 @@ impl PartialOrd for BaseVersion {
 }
 
 impl BaseVersion {
-    /// All versions, oldest first, with those of Redis after the fork at the end.
+    /// All versions, in the order of their declaration. Sort them for the order of their age.
     pub const ALL: [BaseVersion; BaseVersion::COUNT] =
         *BaseVersion::VARIANTS.first_chunk().unwrap();
 
@@ -69,6 +72,7 @@ impl BaseVersion {
         match self {
             BaseVersion::V6_2_7 => behaviour::V6_2_7,
             BaseVersion::V6_2 => behaviour::V6_2,
+            BaseVersion::V7_0 => behaviour::V7_0,
             BaseVersion::V7_2_7 => behaviour::V7_2_7,
             BaseVersion::V8_0_0Rc1 => behaviour::RC1,
             BaseVersion::V8_0_1 => behaviour::V8_0_1,
@@ -96,14 +100,23 @@ impl BaseVersion {
         )
     }
 
+    const fn is_after_7_0(self) -> bool {
+        !matches!(
+            self,
+            BaseVersion::V6_2_7 | BaseVersion::V6_2 | BaseVersion::V7_0
+        )
+    }
+
     const fn is_valkey_after_fork(self) -> bool {
-        self as u8 > BaseVersion::V7_2_7 as u8 && !self.is_redis_after_fork()
+        self.is_after_7_0() && !matches!(self, BaseVersion::V7_2_7) && !self.is_redis_after_fork()
     }
 
     /// Returns the releases that lead to this version and follow it, oldest first. After the fork
     /// they are Valkey's, unless this version is Redis.
     pub fn lineage(self) -> impl Iterator<Item = BaseVersion> {
-        BaseVersion::ALL.into_iter().filter(move |other| {
+        let mut by_age = BaseVersion::ALL;
+        by_age.sort();
+        by_age.into_iter().filter(move |other| {
             *other <= BaseVersion::V7_2_7
                 || other.is_redis_after_fork() == self.is_redis_after_fork()
         })
@@ -130,7 +143,7 @@ impl Behaviour {
     /// modelled. Accepts `8.1.8`, `8.0.0-rc1`, `unstable`, or the output of `--version`, such as
     /// `Valkey server v=9.1.2 sha=…`.
     ///
-    /// - Redis 6.2 has two behaviours: up to 6.2.7, and from 6.2.8. Redis 7.0 and 7.2 map to 7.2.7.
+    /// - Redis 6.2 has two behaviours: up to 6.2.7, and from 6.2.8. Redis 7.2 maps to 7.2.7.
     /// - A number that Valkey has means Valkey, unless `redis-` or `Redis server` precedes it. A
     ///   number that only Redis has, such as 7.4 or 8.6, means Redis.
     /// - 8.0.0-rc2 and later candidates map to 8.0.1, as does the development version of October
@@ -212,7 +225,8 @@ fn base_of(version_string: &str) -> Option<BaseVersion> {
         (255, 255, 255) => Some(BaseVersion::V8_0_1),
         (6, 2, 0..8) => Some(BaseVersion::V6_2_7),
         (6, 2, _) => Some(BaseVersion::V6_2),
-        (7, 0 | 2, _) => Some(BaseVersion::V7_2_7),
+        (7, 0, _) => Some(BaseVersion::V7_0),
+        (7, 2, _) => Some(BaseVersion::V7_2_7),
         (7, 4, _) | (8, 2.., _) => redis_base_of(version_string),
         (7, 9, CANDIDATE) => Some(BaseVersion::V8_0_0Rc1),
         (7, 9, patch) if patch > CANDIDATE => Some(BaseVersion::V8_0_1),
@@ -245,7 +259,7 @@ mod tests {
             ),
             (
                 "Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc",
-                Some("7.2.7"),
+                Some("7.0"),
             ),
             ("8.0.0-rc1", Some("8.0.0-rc1")),
             (
@@ -314,7 +328,7 @@ mod tests {
         for (number, behaviour) in [
             ("8.1.3", Some("8.1")),
             ("8.0.2", Some("8.0.1")),
-            ("7.0.15", Some("7.2.7")),
+            ("7.0.15", Some("7.0")),
             ("8.2.1", Some("redis-8.0")),
             ("8.6.1", Some("redis-8.6")),
             ("redis-8.0.3", Some("redis-8.0")),
@@ -338,7 +352,10 @@ mod tests {
         assert!(BaseVersion::V7_2_7 < BaseVersion::Redis7_4);
         assert!(BaseVersion::Redis8_8 < BaseVersion::V8_0_0Rc1);
         let names = |base: BaseVersion| base.lineage().map(BaseVersion::name).collect::<Vec<_>>();
-        assert_eq!(names(BaseVersion::Redis8_6)[2..4], ["7.2.7", "redis-7.4"]);
+        assert_eq!(
+            names(BaseVersion::Redis8_6)[1..5],
+            ["6.2", "7.0", "7.2.7", "redis-7.4"]
+        );
         assert_eq!(names(BaseVersion::V6_2).last(), Some(&"9.2"));
     }
 

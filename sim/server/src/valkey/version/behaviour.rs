@@ -388,6 +388,18 @@ pub(super) const V7_2_7: Behaviour = Behaviour {
     ..RC1
 };
 
+/// Redis 7.0.
+pub(super) const V7_0: Behaviour = Behaviour {
+    name: "7.0",
+    aliases: &["7.0.15"],
+    summary: "as 7.2.7, with RDB version 10; in a cluster CLUSTER FORGET does not propagate, and \
+              primaries without slots report failures",
+    source: "Redis 7.0.15 cluster.c and rdb.h; compared with 7.0.15",
+    base: BaseVersion::V7_0,
+    cluster: ClusterRules::V7_0,
+    ..V7_2_7
+};
+
 /// 6.2.0 to 6.2.7.
 pub(super) const V6_2_7: Behaviour = Behaviour {
     name: "6.2.7",
@@ -404,7 +416,7 @@ pub(super) const V6_2_7: Behaviour = Behaviour {
 pub(super) const V6_2: Behaviour = Behaviour {
     name: "6.2",
     aliases: &["6.2.8", "6.2.14"],
-    summary: "as 7.2.7, but a node disconnects its replicas when it gets a primary, replicas of a \
+    summary: "as 7.0, but a node disconnects its replicas when it gets a primary, replicas of a \
               restarted primary need a full resync, CLIENT PAUSE and FAILOVER share one pause, \
               and SHUTDOWN does not wait for replicas",
     source: "6.2.14 server.c:4002 processCommand, networking.c, replication.c; compared with 6.2.14",
@@ -462,6 +474,7 @@ pub(super) const REDIS_8_8: Behaviour = Behaviour {
 pub static BEHAVIOURS: &[Behaviour] = &[
     V6_2_7,
     V6_2,
+    V7_0,
     V7_2_7,
     RC1,
     V8_0_1,

@@ -192,23 +192,40 @@ pub struct ClusterRules {
     /// A node that joins another shard unsubscribes the clients of its old shard's channels (redis
     /// issue 12558).
     pub unsubscribes_on_leaving_shard: bool,
+    /// A replica of a primary without slots stands for election, and the rest of its shard follows
+    /// it (PR 445; compare `clusterHandleSlaveFailover`, 7.2.7, cluster.c:4267).
+    pub empty_shards_fail_over: bool,
+    /// A primary without slots reports failures too (until PR 634, which is also in 7.2.7;
+    /// `markNodeAsFailingIfNeeded`, Redis 7.0.15, cluster.c:1514).
+    pub empty_primaries_report: bool,
+    /// The only primary of a cluster marks a node `FAIL` without waiting for a report (Redis PR
+    /// 12824; `clusterCron`, 7.2.7, cluster.c:4829).
+    pub sole_primary_marks_fail: bool,
 }
 
 impl ClusterRules {
     /// Redis 6.2.
     pub(crate) const V6_2: ClusterRules = ClusterRules {
         replicas_keep_epochs: true,
+        ..ClusterRules::V7_0
+    };
+
+    /// Redis 7.0.
+    pub(crate) const V7_0: ClusterRules = ClusterRules {
         forgotten_by_all: false,
+        empty_primaries_report: true,
+        sole_primary_marks_fail: false,
         ..ClusterRules::V7_2
     };
 
-    /// Up to 7.2.
+    /// 7.2.
     pub(crate) const V7_2: ClusterRules = ClusterRules {
         slots_outlive_role: false,
         ranks_by_id: false,
         new_primary_resets_election: false,
         light_publish_header: false,
         unsubscribes_on_leaving_shard: false,
+        empty_shards_fail_over: false,
         ..ClusterRules::V8_0_RC1
     };
 
@@ -217,6 +234,7 @@ impl ClusterRules {
         slots_outlive_role: true,
         slots_by_old_primary: true,
         unsubscribes_on_leaving_shard: true,
+        empty_primaries_report: true,
         ..ClusterRules::V7_2
     };
 
@@ -275,6 +293,9 @@ impl ClusterRules {
         no_failover_if_empty: false,
         light_publish_header: true,
         unsubscribes_on_leaving_shard: true,
+        empty_shards_fail_over: true,
+        empty_primaries_report: false,
+        sole_primary_marks_fail: true,
     };
 
     /// 8.0.5 and later.

@@ -46,6 +46,7 @@ const fn built_in(base: BaseVersion, axis: RemedyTargetRule) -> Option<Remedy> {
         (
             BaseVersion::V6_2_7
             | BaseVersion::V6_2
+            | BaseVersion::V7_0
             | BaseVersion::V7_2_7
             | BaseVersion::V8_0_0Rc1
             | BaseVersion::Redis7_4

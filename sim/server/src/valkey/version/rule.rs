@@ -94,6 +94,9 @@ rules! {
     cluster.no_failover_if_empty;
     cluster.light_publish_header;
     cluster.unsubscribes_on_leaving_shard;
+    cluster.empty_shards_fail_over;
+    cluster.empty_primaries_report;
+    cluster.sole_primary_marks_fail;
 }
 
 impl BehaviourRule {

@@ -8,10 +8,11 @@ use super::base::BaseVersion;
 const FOREIGN_RDB_VERSIONS: Range<u8> = 12..80;
 
 impl BaseVersion {
-    /// `RDB_VERSION` (rdb.h). Redis 7.0 has 10, but shares its behaviour with 7.2.
+    /// `RDB_VERSION` (rdb.h).
     const fn rdb_version(self) -> u8 {
         match self {
             BaseVersion::V6_2_7 | BaseVersion::V6_2 => 9,
+            BaseVersion::V7_0 => 10,
             BaseVersion::V7_2_7
             | BaseVersion::V8_0_0Rc1
             | BaseVersion::V8_0_1
@@ -43,6 +44,17 @@ impl BaseVersion {
         version <= self.rdb_version() && !is_foreign
     }
 
+    /// Returns whether a replica of this version can load the snapshots of `primary`.
+    pub fn can_sync_from(self, primary: BaseVersion) -> bool {
+        self.loads_rdb_version(primary.oldest_rdb_version_sent())
+    }
+
+    /// Returns whether a replica uses the RDB file of a full resync as the base of its append-only
+    /// file, and so needs no rewrite (`restartAOFWithSyncRdb`, 9.1.2, replication.c:2396).
+    pub(crate) const fn reuses_snapshot_as_aof(self) -> bool {
+        matches!(self, BaseVersion::V9_1 | BaseVersion::V9_2)
+    }
+
     /// Returns whether a replica checks a snapshot's version before it deletes its own data
     /// (`RDBFLAGS_EMPTY_DATA`, 9.1.2, rdb.c:3203).
     pub(crate) const fn checks_rdb_version_first(self) -> bool {
@@ -55,6 +67,7 @@ impl BaseVersion {
             // PR 911 came after the first release candidate.
             BaseVersion::V6_2_7
             | BaseVersion::V6_2
+            | BaseVersion::V7_0
             | BaseVersion::V7_2_7
             | BaseVersion::V8_0_0Rc1
             | BaseVersion::Redis7_4

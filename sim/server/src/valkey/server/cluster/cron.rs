@@ -123,7 +123,9 @@ impl Cluster {
         }
         self.node_mut(peer).health = NodeFailureFlag::PossiblyFailing;
         self.trace(ClusterEvent::PossiblyFailing { peer }, turn);
-        let alone = self.size == 1 || turn.behaviour.cluster.fail_checked_at_pfail;
+        let rules = &turn.behaviour.cluster;
+        let alone =
+            (self.size == 1 && rules.sole_primary_marks_fail) || rules.fail_checked_at_pfail;
         if alone && self.myself().votes() {
             self.mark_node_as_failing_if_needed(peer, turn);
         }

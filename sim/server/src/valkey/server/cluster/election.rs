@@ -55,7 +55,9 @@ impl Cluster {
             return;
         };
         let no_failover = turn.config.cluster_replica_no_failover;
-        if !manual && (!self.node(primary).is_failed() || no_failover) {
+        let has_nothing_to_win =
+            self.node(primary).slots == 0 && !turn.behaviour.cluster.empty_shards_fail_over;
+        if has_nothing_to_win || (!manual && (!self.node(primary).is_failed() || no_failover)) {
             self.election.cannot = None;
             return;
         }

@@ -11,8 +11,13 @@ use crate::valkey::{
 use rebound_engine::{Duration, Time};
 
 impl Cluster {
-    /// `clusterProcessGossipSection` (8.0.1, cluster_legacy.c:2211): only primaries with slots can
-    /// report a failure.
+    /// Returns whether the reports of `node` count towards a `FAIL`.
+    fn reports_failures(&self, node: NodeId, turn: &EventLoopTurn<'_>) -> bool {
+        let node = self.node(node);
+        node.votes() || (node.is_primary() && turn.behaviour.cluster.empty_primaries_report)
+    }
+
+    /// `clusterProcessGossipSection` (8.0.1, cluster_legacy.c:2211)
     pub(super) fn process_gossip_section(
         &mut self,
         sender: NodeId,
@@ -48,7 +53,7 @@ impl Cluster {
     fn process_gossip(&mut self, sender: NodeId, entry: Gossip, turn: &mut EventLoopTurn<'_>) {
         let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
         let rules = &turn.behaviour.cluster;
-        let voter = self.node(sender).votes();
+        let voter = self.reports_failures(sender, turn);
         let node = self.node_mut(entry.node);
         match entry.health {
             NodeFailureFlag::Reachable => {
@@ -72,6 +77,9 @@ impl Cluster {
             NodeFailureFlag::PossiblyFailing | NodeFailureFlag::Failing => {
                 if voter {
                     node.add_report(sender, rules.failure_reports, now);
+                }
+                // Since 8.1 any node's gossip causes a count (8.1.1, cluster_legacy.c:2355).
+                if voter || rules.failure_reports != FailureReports::OfAll {
                     self.mark_node_as_failing_if_needed(entry.node, turn);
                 }
             }
@@ -94,7 +102,7 @@ impl Cluster {
             let voters = self.node(peer).reporters();
             reports = voters.filter(|from| self.node(*from).votes()).count() as u32;
         }
-        let failed = reports + u32::from(self.myself().votes()) >= self.quorum();
+        let failed = reports + u32::from(self.reports_failures(self.me, turn)) >= self.quorum();
         if !failed && !turn.has(InjectedDefect::FailedByOne) {
             return;
         }

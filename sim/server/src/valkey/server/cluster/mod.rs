@@ -237,6 +237,12 @@ impl Cluster {
         self.awake
     }
 
+    /// Returns the connections that the bus reserves (`getClusterConnectionsCount`, 8.0.1,
+    /// cluster_legacy.c:1451).
+    pub(super) fn reserved_connections(&self) -> usize {
+        2 * (self.count() - 1)
+    }
+
     /// Returns whether a manual failover is running, which suppresses PINGs in the replication
     /// stream (8.0.1, replication.c:4550, `clusterManualFailoverTimeLimit`).
     pub(super) fn manual_failover_runs(&self) -> bool {
@@ -298,12 +304,14 @@ impl Server {
     fn apply_action(&mut self, action: ServerAction, turn: &mut EventLoopTurn<'_>) {
         match action {
             ServerAction::SetPrimary { primary, full_sync } => {
-                let primary = AddressBook::of(primary);
+                let (primary, cached) = (AddressBook::of(primary), self.cached);
                 self.replication_set_primary(primary, RoleChange::ClusterSetPrimary, turn);
                 if full_sync {
-                    self.cached = None;
+                    // The call caches nothing, but keeps what an earlier loss of the link has cached
+                    // (`replicationSetPrimary`, 8.0.1, replication.c:3754).
+                    self.cached = cached;
                     if turn.behaviour.cluster.stands_when_synced {
-                        self.link.down_since = None;
+                        (self.cached, self.link.down_since) = (None, None);
                     }
                 }
             }

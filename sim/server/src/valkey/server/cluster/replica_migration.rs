@@ -3,8 +3,8 @@
 
 use super::Cluster;
 use super::node::NodeFailureFlag;
-use crate::valkey::{ClusterHealth, EventLoopTurn, NodeId};
-use rebound_engine::Duration;
+use crate::valkey::{ClusterHealth, EventLoopTurn, NodeId, StartMode};
+use rebound_engine::{DefaultChoice, Duration};
 
 /// `CLUSTER_REPLICA_MIGRATION_DELAY`: the time for which a primary must have been orphaned.
 const MIGRATION_DELAY: Duration = Duration::secs(5);
@@ -58,10 +58,26 @@ impl Cluster {
     }
 
     /// Marks the initial migration targets: primaries with replicas and, after loading
-    /// `nodes.conf`, primaries with slots that the file lists after a replica.
-    pub(super) fn mark_migration_targets(&mut self, loaded: bool) {
+    /// `nodes.conf`, primaries with slots that the file lists after a replica. A new cluster
+    /// assigns slots before replicas. A node writes the file in the order of its hash table
+    /// (`clusterGenNodesDescription`, 8.0.1, cluster_legacy.c), which is random.
+    pub(super) fn mark_migration_targets(
+        &mut self,
+        start: StartMode,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
+        let loaded = start == StartMode::Now || self.spec.loaded;
+        let mut lines: Vec<usize> = (0..self.nodes.len()).collect();
+        if start == StartMode::Now {
+            for last in 1..lines.len() {
+                let stays = DefaultChoice::Always(last as u64);
+                let other = turn.chance.below("nodes-conf", last as u64 + 1, stays);
+                lines.swap(last, other as usize);
+            }
+        }
         let mut replicas = false;
-        for about in &mut self.nodes {
+        for index in lines {
+            let about = &mut self.nodes[index];
             about.migrate_to = loaded && replicas && about.slots > 0;
             replicas |= about.replicaof.is_some();
         }

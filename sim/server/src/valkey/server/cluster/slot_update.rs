@@ -98,7 +98,8 @@ impl Cluster {
         if !self.migrated.is_empty() && !same_shard {
             self.trace_undone_migrations(sender, turn);
         }
-        let empty_sibling = moved_of_ours == 0
+        let empty_sibling = turn.behaviour.cluster.empty_shards_fail_over
+            && moved_of_ours == 0
             && self.myself().replicaof != Some(sender)
             && claimed == 0
             && self.myself().slots == 0

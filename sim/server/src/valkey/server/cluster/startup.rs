@@ -12,7 +12,9 @@ use super::replica_migration::ReplicaCensus;
 use super::slot_table::SlotTable;
 use super::{Cluster, ClusterTodoFlags, ServerView};
 use crate::valkey::server::boot::INITIAL_OFFSET;
-use crate::valkey::{ClusterHealth, EventLoopTurn, HashSlot, NodeId, SlotRange, StartMode};
+use crate::valkey::{
+    ClusterEvent, ClusterHealth, EventLoopTurn, HashSlot, NodeId, SlotRange, StartMode,
+};
 use rebound_engine::{DefaultChoice, Duration};
 
 /// The initial state of a cluster, as if `valkey-cli --cluster create` had just formed it.
@@ -218,11 +220,12 @@ impl Cluster {
         let now = turn.now;
         let loaded = start == StartMode::Now || self.spec.loaded;
         self.load_config(loaded, turn);
-        // A new cluster assigns slots before replicas, but `nodes.conf` can list replicas first.
-        self.mark_migration_targets(loaded);
+
+        self.mark_migration_targets(start, turn);
         match start {
             StartMode::Now => {
                 self.state = ClusterHealth::Starting;
+                self.trace(ClusterEvent::State { state: self.state }, turn);
                 for node in &mut self.nodes {
                     node.offset = 0;
                 }
