@@ -29,3 +29,26 @@ pub use {channel::SharedMemoryChannel, spawn::preload};
 /// The guest, as an ELF shared object.
 #[cfg(not(preload))]
 pub static LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/librebound_preload.so"));
+
+#[cfg(test)]
+mod tests {
+    use super::LIBRARY;
+
+    /// Reads a little-endian field of the ELF file.
+    fn field(offset: usize, bytes: usize) -> usize {
+        let digits = LIBRARY[offset..][..bytes].iter().rev();
+        digits.fold(0, |value, byte| value << 8 | usize::from(*byte))
+    }
+
+    #[test]
+    fn the_guest_maps_32_pages_whatever_its_code_size() {
+        const PT_LOAD: usize = 1;
+        let (e_phoff, e_phentsize, e_phnum) = (field(32, 8), field(54, 2), field(56, 2));
+        let ends = (0..e_phnum)
+            .map(|index| e_phoff + index * e_phentsize)
+            .filter(|header| field(*header, 4) == PT_LOAD)
+            // `p_vaddr` plus `p_memsz`
+            .map(|header| field(header + 16, 8) + field(header + 40, 8));
+        assert_eq!(ends.max().map(|end| end.div_ceil(4_096)), Some(32));
+    }
+}
