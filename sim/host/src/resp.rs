@@ -1,7 +1,5 @@
 //! The RESP2 codec: encodes commands and decodes replies.
 
-use std::fmt::Write;
-
 use crate::reply::Resp;
 use redis_protocol::resp2::decode::decode;
 use redis_protocol::resp2::types::OwnedFrame;
@@ -9,13 +7,22 @@ use redis_protocol::resp2::types::OwnedFrame;
 /// Encodes a command.
 pub fn encode(words: &[impl AsRef<str>]) -> Vec<u8> {
     const TYPICAL_BYTES: usize = 64;
-    let mut text = String::with_capacity(TYPICAL_BYTES);
-    // Writing to a `String` cannot fail.
-    let _ = write!(text, "*{}\r\n", words.len());
+    let mut bytes = Vec::with_capacity(TYPICAL_BYTES);
+    push_header(&mut bytes, b'*', words.len());
     for word in words.iter().map(AsRef::as_ref) {
-        let _ = write!(text, "${}\r\n{word}\r\n", word.len());
+        push_header(&mut bytes, b'$', word.len());
+        bytes.extend_from_slice(word.as_bytes());
+        bytes.extend_from_slice(b"\r\n");
     }
-    text.into_bytes()
+    bytes
+}
+
+/// Appends a type byte and a length, without the cost of `write!`.
+fn push_header(bytes: &mut Vec<u8>, kind: u8, length: usize) {
+    bytes.push(kind);
+    let places = (0..=length.max(1).ilog10()).rev();
+    bytes.extend(places.map(|place| b'0' + (length / 10_usize.pow(place) % 10) as u8));
+    bytes.extend_from_slice(b"\r\n");
 }
 
 /// An incremental decoder of replies or requests.
@@ -38,6 +45,9 @@ impl RespDecoder {
         // A server that prepares a snapshot sends newlines to keep the link alive.
         while self.buffer.first().is_some_and(|byte| *byte == b'\n') {
             self.buffer.remove(0);
+        }
+        if self.buffer.is_empty() {
+            return Ok(None);
         }
         match decode(&self.buffer) {
             Ok(None) => Ok(None),
@@ -103,5 +113,8 @@ mod tests {
     fn commands_are_arrays() {
         let words = ["GET".to_owned(), "1".to_owned()];
         assert_eq!(encode(&words), b"*2\r\n$3\r\nGET\r\n$1\r\n1\r\n");
+        let long = "x".repeat(105);
+        let expected = format!("*2\r\n$0\r\n\r\n$105\r\n{long}\r\n");
+        assert_eq!(encode(&["", &long]), expected.as_bytes());
     }
 }

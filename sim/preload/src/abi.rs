@@ -193,6 +193,8 @@ pub struct SharedMemoryLayout {
     pub signal: AtomicU32,
     /// True if `descriptors` describes the running process. It never describes a forked child.
     pub cached: AtomicBool,
+    /// True if the running process has a child that it has not waited for.
+    pub has_children: AtomicBool,
     /// True if the guest reports reads and writes of files.
     pub watch_files: AtomicBool,
     /// The cached state of each descriptor.

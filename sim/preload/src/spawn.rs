@@ -1,53 +1,212 @@
-//! The set-up of a server's process between `fork` and `exec`.
+//! The start of a server's process, and its set-up before `exec`.
 
+use std::ffi::{CStr, CString, OsStr, c_char, c_int, c_void};
 use std::io;
-use std::os::fd::{AsRawFd, OwnedFd};
-use std::os::unix::process::CommandExt;
-use std::process::Command;
+use std::mem::MaybeUninit;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+use std::ptr;
 
 use crate::abi::CHANNEL_FD;
 use crate::seccomp::{ALLOW, SeccompFilter, fail_with};
-use crate::syscall::{
-    DUP2, EPERM, FCNTL, GETPPID, IO_URING_SETUP, PERSONALITY, PR_SET_PDEATHSIG, PRCTL, SETRLIMIT,
-    SIGKILL, SOCKET, syscall,
-};
+use crate::syscall::{self as sys, syscall};
 
 const LIBRARY_FD: u64 = CHANNEL_FD + 1;
+/// The size of the stack on which the child runs until `exec`.
+const STACK_BYTES: usize = 64 << 10;
+const SIG_SETMASK: u64 = 2;
 
-/// Makes `command` load the guest from the file `library` and talk over the memory `channel`.
+unsafe extern "C" {
+    fn clone(
+        entry: extern "C" fn(*mut c_void) -> c_int,
+        stack: *mut c_void,
+        flags: c_int,
+        argument: *mut c_void,
+        ...
+    ) -> c_int;
+    fn execvpe(
+        program: *const c_char,
+        arguments: *const *const c_char,
+        environment: *const *const c_char,
+    ) -> c_int;
+}
+
+/// A program to start with the guest preloaded.
 ///
-/// The process is killed when the spawning thread ends. It runs without address randomization if
-/// the system permits that, and neither it nor its descendants can create a real socket, even if
-/// they never load the guest.
-pub fn preload(command: &mut Command, library: OwnedFd, channel: OwnedFd) {
-    let parent = i64::from(std::process::id());
-    command.env("LD_PRELOAD", format!("/proc/self/fd/{LIBRARY_FD}"));
-    let set_up = move || {
-        inherit([(&library, LIBRARY_FD), (&channel, CHANNEL_FD)])?;
-        confine(parent)
-    };
-    // SAFETY: The closure only makes raw system calls. It neither allocates nor takes locks.
-    unsafe { command.pre_exec(set_up) };
+/// [`std::process::Command`] needs a full `fork` to run code before `exec`. That copies the
+/// simulator's page tables, and makes every thread fault on each page that it writes afterwards.
+pub struct PreloadedCommand<'a> {
+    program: &'a Path,
+    arguments: &'a [&'a str],
+    directory: &'a Path,
+}
+
+/// The data of the child, which shares the parent's memory until `exec`.
+struct ChildSetUp<'a> {
+    program: &'a CStr,
+    directory: &'a CStr,
+    arguments: &'a [*const c_char],
+    environment: &'a [*const c_char],
+    /// Each descriptor with the number that it gets.
+    descriptors: [(BorrowedFd<'a>, u64); 5],
+    parent: i64,
+    error: Option<io::Error>,
+}
+
+impl<'a> PreloadedCommand<'a> {
+    /// Describes a run of `program`, an absolute path, in `directory`. The first of the `arguments`
+    /// is the name of the process.
+    pub fn new(program: &'a Path, arguments: &'a [&'a str], directory: &'a Path) -> Self {
+        PreloadedCommand {
+            program,
+            arguments,
+            directory,
+        }
+    }
+
+    /// Starts the program and returns its process ID, which the caller must wait for. The program
+    /// loads the guest from the file `library`, talks over the memory `channel`, and prints to
+    /// `output` until the guest is in control.
+    ///
+    /// The process leads a process group, which keeps the terminal's Ctrl-C from it, and is killed
+    /// when the calling thread ends. It runs without address randomization if the system permits
+    /// that. Neither it nor its descendants can create a real socket, even if they never load the
+    /// guest.
+    ///
+    /// # Errors
+    /// If the program cannot be executed, or the system has no resources for it.
+    pub fn spawn(
+        &self,
+        library: BorrowedFd<'_>,
+        channel: BorrowedFd<'_>,
+        output: BorrowedFd<'_>,
+    ) -> io::Result<i32> {
+        // Wrappers and the dynamic loader need these two. The server itself sees neither.
+        let inherited = ["LD_LIBRARY_PATH", "PATH"].into_iter().filter_map(|name| {
+            Some([name.as_ref(), std::env::var_os(name)?.as_os_str()].join(OsStr::new("=")))
+        });
+        let preload = format!("LD_PRELOAD=/proc/self/fd/{LIBRARY_FD}");
+        let environment = c_strings(inherited.chain([preload.into()]))?;
+        let arguments = c_strings(self.arguments)?;
+        let paths = c_strings([self.program, self.directory])?;
+        let null = std::fs::File::open("/dev/null")?;
+        start_child(&mut ChildSetUp {
+            program: &paths[0],
+            directory: &paths[1],
+            arguments: &pointers(&arguments),
+            environment: &pointers(&environment),
+            descriptors: [
+                (null.as_fd(), 0),
+                (output, 1),
+                (output, 2),
+                (channel, CHANNEL_FD),
+                (library, LIBRARY_FD),
+            ],
+            parent: std::process::id().into(),
+            error: None,
+        })
+    }
+}
+
+fn c_strings(texts: impl IntoIterator<Item = impl AsRef<OsStr>>) -> io::Result<Vec<CString>> {
+    let convert = |text: &OsStr| Ok(CString::new(text.as_bytes())?);
+    texts
+        .into_iter()
+        .map(|text| convert(text.as_ref()))
+        .collect()
+}
+
+/// Returns the null-terminated array that `exec` takes.
+fn pointers(texts: &[CString]) -> Vec<*const c_char> {
+    let all = texts.iter().map(|text| text.as_ptr());
+    all.chain([ptr::null()]).collect()
 }
 
 fn checked(result: i64) -> io::Result<u64> {
     u64::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32))
 }
 
+/// Replaces the calling thread's signal mask, and returns the previous one.
+fn swap_signal_mask(mask: u64) -> u64 {
+    let mut previous = 0_u64;
+    let (new, old) = (&raw const mask as u64, &raw mut previous as u64);
+    // SAFETY: Both pointers refer to signal sets.
+    unsafe { syscall(sys::RT_SIGPROCMASK, [SIG_SETMASK, new, old, 8]) };
+    previous
+}
+
+/// Runs [`run_child`] in a new process, and waits until that has called `exec`, as `posix_spawn`
+/// does.
+fn start_child(set_up: &mut ChildSetUp<'_>) -> io::Result<i32> {
+    const FLAGS: u64 = sys::CLONE_VM | sys::CLONE_VFORK | sys::SIGCHLD;
+    // The elements give the stack its alignment of 16 bytes.
+    let mut stack = Box::<[u128]>::new_uninit_slice(STACK_BYTES / size_of::<u128>());
+    let top: *mut MaybeUninit<u128> = stack.as_mut_ptr_range().end;
+    // A handler of the simulator must not run in the child, on the simulator's memory.
+    let mask = swap_signal_mask(u64::MAX);
+    let argument = ptr::from_mut(set_up).cast();
+    // SAFETY: This thread is suspended until the child has called `exec` or ended, so the child is
+    // the only user of the stack, of `set_up` and of this thread's `errno`.
+    let pid = unsafe { clone(run_child, top.cast(), FLAGS as c_int, argument) };
+    let failure = (pid < 0).then(io::Error::last_os_error);
+    swap_signal_mask(mask);
+    if let Some(error) = set_up.error.take() {
+        // SAFETY: The call reaps the child and writes no status.
+        unsafe { syscall(sys::WAIT4, [pid as u64]) };
+        return Err(error);
+    }
+    failure.map_or(Ok(pid), Err)
+}
+
+/// The child's entry point. It neither allocates nor takes locks, and returns only on failure.
+extern "C" fn run_child(argument: *mut c_void) -> c_int {
+    // SAFETY: `start_child` passes a `ChildSetUp` and does not use it meanwhile.
+    let set_up = unsafe { &mut *argument.cast::<ChildSetUp<'_>>() };
+    let prepared = inherit(set_up.descriptors)
+        .and_then(|()| detach(set_up.directory))
+        .and_then(|()| confine(set_up.parent));
+    set_up.error = prepared.err().or_else(|| {
+        let (arguments, environment) = (set_up.arguments.as_ptr(), set_up.environment.as_ptr());
+        // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.
+        unsafe { execvpe(set_up.program.as_ptr(), arguments, environment) };
+        Some(io::Error::last_os_error())
+    });
+    1
+}
+
 /// Gives each descriptor the number that is paired with it, and keeps it open across `exec`.
-fn inherit(descriptors: [(&OwnedFd, u64); 2]) -> io::Result<()> {
+fn inherit(descriptors: [(BorrowedFd<'_>, u64); 5]) -> io::Result<()> {
     const F_DUPFD_CLOEXEC: u64 = 1030;
-    // One descriptor may already have the other's target number, so both are copied first.
+    // One descriptor may already have another's target number, so all are copied first.
     let copies = descriptors.map(|(fd, target)| {
         let fd = fd.as_raw_fd() as u64;
         // SAFETY: Duplicating a descriptor affects no memory.
-        let copy = unsafe { syscall(FCNTL, [fd, F_DUPFD_CLOEXEC, LIBRARY_FD + 1]) };
+        let copy = unsafe { syscall(sys::FCNTL, [fd, F_DUPFD_CLOEXEC, LIBRARY_FD + 1]) };
         (copy, target)
     });
     for (copy, target) in copies {
-        // SAFETY: The child is about to `exec`, so nothing uses the replaced descriptor.
-        checked(unsafe { syscall(DUP2, [checked(copy)?, target]) })?;
+        // SAFETY: The child has its own descriptor table and is about to `exec`, so nothing uses
+        // the replaced descriptor.
+        checked(unsafe { syscall(sys::DUP2, [checked(copy)?, target]) })?;
     }
+    Ok(())
+}
+
+/// Gives the process its own directory and process group, and the default handling of signals.
+fn detach(directory: &CStr) -> io::Result<()> {
+    let default_action = [0_u64; 4];
+    // SAFETY: These calls only change attributes of the process. The kernel reads the path and the
+    // `struct sigaction`.
+    unsafe {
+        checked(syscall(sys::CHDIR, [directory.as_ptr() as u64]))?;
+        checked(syscall(sys::SETPGID, []))?;
+        for signal in 1..=64 {
+            let action = default_action.as_ptr() as u64;
+            syscall(sys::RT_SIGACTION, [signal, action, 0, 8]);
+        }
+    }
+    swap_signal_mask(0);
     Ok(())
 }
 
@@ -58,14 +217,15 @@ fn confine(parent: i64) -> io::Result<()> {
     // SAFETY: These calls only change attributes of the process. The kernel reads `no_core_dump`.
     let orphaned = unsafe {
         // Docker's default profile refuses this. The simulator checks the outcome and warns.
-        syscall(PERSONALITY, [ADDR_NO_RANDOMIZE]);
-        syscall(SETRLIMIT, [RLIMIT_CORE, no_core_dump.as_ptr() as u64]);
-        syscall(PRCTL, [PR_SET_PDEATHSIG, SIGKILL]);
-        syscall(GETPPID, []) != parent
+        syscall(sys::PERSONALITY, [ADDR_NO_RANDOMIZE]);
+        syscall(sys::SETRLIMIT, [RLIMIT_CORE, no_core_dump.as_ptr() as u64]);
+        syscall(sys::PRCTL, [sys::PR_SET_PDEATHSIG, sys::SIGKILL]);
+        syscall(sys::GETPPID, []) != parent
     };
     if orphaned {
         return Err(io::ErrorKind::Interrupted.into());
     }
-    let filter = SeccompFilter::new().on(&[SOCKET, IO_URING_SETUP], fail_with(EPERM));
+    let filter =
+        SeccompFilter::new().on(&[sys::SOCKET, sys::IO_URING_SETUP], fail_with(sys::EPERM));
     checked(filter.install(ALLOW)).map(drop)
 }

@@ -81,7 +81,8 @@ impl<T> AdminConnection<T> {
             }
         }
         if let Some(socket) = self.socket.filter(|_| !self.unsent.is_empty()) {
-            files.receive(socket, &std::mem::take(&mut self.unsent), None);
+            files.receive(socket, &self.unsent, None);
+            self.unsent.clear();
         }
     }
 

@@ -51,7 +51,7 @@ pub(super) struct RealServerDeployment {
     /// The nodes, then the Sentinels.
     pub(super) servers: Vec<HostedServer>,
     pub(super) links: BTreeMap<FileId, PeerLink>,
-    pub(super) clients: BTreeMap<FileId, RespConnection>,
+    pub(super) clients: BTreeMap<FileId, Box<RespConnection>>,
     pub(super) ids: ReplicationAndShardIds,
     pub(super) ledger: WriteLedger,
     pub(super) writes: IssuedWrites,
@@ -483,7 +483,7 @@ impl RealServerProcesses for RealServerDeployment {
             connection.unread = bytes.len();
             self.with_files(socket, |files| files.receive(socket, &bytes, None));
         }
-        self.clients.insert(socket, connection);
+        self.clients.insert(socket, Box::new(connection));
         Some(socket.0.into())
     }
 

@@ -207,7 +207,8 @@ impl RealServerDeployment {
             }
         };
         let result = process.machine.run(context.now + self.origin, &mut delays);
-        for output in std::mem::take(&mut process.machine.files.output) {
+        let mut outputs = std::mem::take(&mut process.machine.files.output);
+        for output in outputs.drain(..) {
             let handled = self.route_output(index, output, asked_offset, turn, context);
             handled.map_err(|why| {
                 self.servers[index].failure(&format!("broke the protocol: {why}"))
@@ -222,6 +223,9 @@ impl RealServerDeployment {
             Ok(()) => {}
         }
         let process = self.running(index);
+        // The list keeps its capacity for the next iteration.
+        outputs.append(&mut process.machine.files.output);
+        process.machine.files.output = outputs;
         // Commands that waited for the server to listen make it ready for another turn.
         process.operator.flush(&mut process.machine.files);
         Ok(())

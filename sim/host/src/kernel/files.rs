@@ -125,7 +125,8 @@ pub(super) struct EpollInterest {
 /// A level-triggered epoll instance.
 #[derive(Debug, Default)]
 pub(super) struct Epoll {
-    pub(super) interests: BTreeMap<u32, EpollInterest>,
+    /// By descriptor.
+    interests: Vec<Option<EpollInterest>>,
     /// Descriptors that may be ready, in the order in which they changed, as in Linux.
     ready: Vec<u32>,
 }
@@ -270,7 +271,7 @@ impl OpenFileTable {
         for index in 0..self.get(id).watchers.len() {
             let (epoll, fd) = self.get(id).watchers[index];
             if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll)
-                && let Some(interest) = interests.get_mut(&fd)
+                && let Some(interest) = &mut interests[fd as usize]
                 && !std::mem::replace(&mut interest.listed, true)
             {
                 ready.push(fd);
@@ -319,7 +320,8 @@ impl OpenFileTable {
         let Some(Epoll { interests, ready }) = self.epoll_mut(epoll) else {
             return;
         };
-        let listed = interests.remove(&fd).is_some_and(|old| old.listed);
+        interests.resize(interests.len().max(fd as usize + 1), None);
+        let listed = interests[fd as usize].take().is_some_and(|old| old.listed);
         if let Some((events, data)) = on {
             let interest = EpollInterest {
                 file,
@@ -327,7 +329,7 @@ impl OpenFileTable {
                 data,
                 listed,
             };
-            interests.insert(fd, interest);
+            interests[fd as usize] = Some(interest);
         } else if listed {
             ready.retain(|other| *other != fd);
         }
@@ -340,35 +342,38 @@ impl OpenFileTable {
     /// Returns whether `epoll` has an event to report.
     pub(super) fn has_events(&self, epoll: FileId) -> bool {
         self.epoll(epoll).is_some_and(|epoll| {
-            let mut interests = epoll.ready.iter().map(|fd| &epoll.interests[fd]);
+            let mut interests = epoll
+                .ready
+                .iter()
+                .filter_map(|fd| epoll.interests[*fd as usize]);
             interests.any(|interest| self.poll(interest.file, interest.events) != 0)
         })
     }
 
-    /// Returns each ready descriptor of `epoll` with its interest, narrowed to the ready events.
-    pub(super) fn events(&mut self, epoll: FileId) -> Vec<(u32, EpollInterest)> {
+    /// Lists each ready descriptor of `epoll` with its interest, narrowed to the ready events.
+    pub(super) fn list_events(&mut self, epoll: FileId, events: &mut Vec<(u32, EpollInterest)>) {
+        events.clear();
         let Some(instance) = self.epoll(epoll) else {
-            return Vec::new();
+            return;
         };
-        let polled = instance.ready.iter().map(|fd| {
-            let interest = instance.interests[fd];
+        let polled = instance.ready.iter().filter_map(|fd| {
+            let interest = instance.interests[*fd as usize]?;
             let events = self.poll(interest.file, interest.events);
-            (*fd, EpollInterest { events, ..interest })
+            Some((*fd, EpollInterest { events, ..interest }))
         });
-        let mut events: Vec<(u32, EpollInterest)> = polled.collect();
+        events.extend(polled);
         if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll) {
             ready.clear();
             events.retain(|(fd, interest)| {
                 if interest.events != 0 {
                     ready.push(*fd);
-                } else if let Some(idle) = interests.get_mut(fd) {
+                } else if let Some(idle) = &mut interests[*fd as usize] {
                     idle.listed = false;
                 }
                 interest.events != 0
             });
         }
         events.sort_by_key(|(_, interest)| Some(interest.file) != self.first);
-        events
     }
 
     /// Creates a pipe and returns its two ends.
@@ -673,7 +678,9 @@ mod tests {
         files.watch(epoll, 40, one, Some((READABLE, 0)));
         files.watch(epoll, 41, two, Some((READABLE, 0)));
         let ready = |files: &mut OpenFileTable| -> Vec<u32> {
-            files.events(epoll).iter().map(|(fd, _)| *fd).collect()
+            let mut events = Vec::new();
+            files.list_events(epoll, &mut events);
+            events.iter().map(|(fd, _)| *fd).collect()
         };
         assert!(ready(&mut files).is_empty());
         files.receive(two, b"x", None);

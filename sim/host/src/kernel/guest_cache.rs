@@ -46,7 +46,8 @@ impl EmulatedMachine {
 
     /// Completes an `epoll_wait`: stores the events and copies of the readable data in the channel.
     pub(super) fn report_events(&mut self, pid: u32, epoll: FileId, call: Syscall) -> i64 {
-        let ready = self.files.events(epoll);
+        self.files.list_events(epoll, &mut self.events);
+        let ready = &self.events;
         let (events, read_ahead) = (&self.channel.events, &self.channel.read_ahead);
         events.clear();
         if pid == self.server_pid {

@@ -17,12 +17,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Child;
 use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::{Duration, Time};
 use rebound_preload::SharedMemoryChannel;
 use rebound_preload::abi::request;
+use rustix::process::Pid;
 
 pub(crate) use files::{FileId, KernelOutput, OpenFileTable};
 use process::SandboxedServerProcess;
@@ -118,7 +118,7 @@ pub(crate) struct EmulatedMachine {
     pub(crate) files: OpenFileTable,
     channel: SharedMemoryChannel,
     /// The spawned program: the server, or a wrapper around it.
-    child: Child,
+    child: Pid,
     /// The server first, then the children that it has not yet waited for, by virtual process ID.
     processes: BTreeMap<u32, SandboxedServerProcess>,
     server_pid: u32,
@@ -129,6 +129,8 @@ pub(crate) struct EmulatedMachine {
     read_ahead: Vec<usize>,
     /// A reusable copy of the channel's journal.
     journal: Vec<u8>,
+    /// A reusable list of the events of an `epoll_wait`.
+    events: Vec<(u32, files::EpollInterest)>,
     entropy: system::SeededEntropy,
     /// The end of the log, if it is not a whole line.
     partial_line: Vec<u8>,
@@ -165,6 +167,7 @@ impl EmulatedMachine {
             threads: vec![Some(Thread::new(server_pid, ThreadWait::Done(0), 0))],
             read_ahead: Vec::new(),
             journal: Vec::new(),
+            events: Vec::new(),
             entropy,
             partial_line: Vec::new(),
             logged_bytes: 0,
@@ -176,7 +179,7 @@ impl EmulatedMachine {
         };
         let hello = machine.await_call(None)?;
         let Some(call) = hello.filter(|call| call.number == request::HELLO) else {
-            let status = process::exit_of(&machine.child).unwrap_or(ProcessExit::Unknown);
+            let status = process::exit_of(machine.child).unwrap_or(ProcessExit::Unknown);
             return Err(process::not_hosted(status, boot.directory));
         };
         let server = SandboxedServerProcess::attach(call.arguments[0], Vec::new())?;
@@ -219,6 +222,6 @@ impl EmulatedMachine {
 impl Drop for EmulatedMachine {
     fn drop(&mut self) {
         self.processes.clear();
-        process::kill_group(&mut self.child);
+        process::kill_group(self.child);
     }
 }

@@ -2,56 +2,44 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::FileExt;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 
-use rebound_preload::{LIBRARY, SharedMemoryChannel, preload};
+use rebound_preload::{LIBRARY, PreloadedCommand, SharedMemoryChannel};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{MemfdFlags, memfd_create};
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
+use rustix::process::{
+    Pid, PidfdFlags, Signal, WaitId, WaitIdOptions, kill_process_group, pidfd_open,
+    pidfd_send_signal, waitid,
+};
 
 use super::{FileId, KernelError, MachineBootOptions, ProcessExit};
 
 /// Receives what a program prints before the preloaded library is in control.
 const EARLY_OUTPUT: &str = "startup-output";
 
-/// Starts the program in a process group of its own, which keeps the terminal's Ctrl-C from it.
-pub(super) fn spawn(boot: &MachineBootOptions<'_>) -> io::Result<(Child, SharedMemoryChannel)> {
+/// Starts the program, and returns its process ID and the memory that it shares.
+pub(super) fn spawn(boot: &MachineBootOptions<'_>) -> io::Result<(Pid, SharedMemoryChannel)> {
     let memfd = |name: &str| memfd_create(name, MemfdFlags::CLOEXEC).map(File::from);
     let mut library = memfd("rebound-preload")?;
     library.write_all(LIBRARY)?;
     let memory = memfd("rebound-channel")?;
     let channel = SharedMemoryChannel::map(&memory)?;
     let output = File::create(boot.directory.join(EARLY_OUTPUT))?;
-    // Wrappers and the dynamic loader need these two. The server itself sees neither.
-    let inherited = ["PATH", "LD_LIBRARY_PATH"]
-        .into_iter()
-        .filter_map(|name| Some((name, std::env::var_os(name)?)));
-    let mut command = Command::new(boot.program);
-    command
-        // `INFO` contains the first argument, and Sentinels receive `INFO` over the network.
-        .arg0("server")
-        .args(boot.arguments)
-        .current_dir(boot.directory)
-        .env_clear()
-        .envs(inherited)
-        .stdin(Stdio::null())
-        .stdout(output.try_clone()?)
-        .stderr(output)
-        .process_group(0);
-    preload(&mut command, library.into(), memory.into());
-    Ok((command.spawn()?, channel))
+    // `INFO` contains the first argument, and Sentinels receive `INFO` over the network.
+    let arguments = [&["server"], boot.arguments].concat();
+    let command = PreloadedCommand::new(boot.program, &arguments, boot.directory);
+    let pid = command.spawn(library.as_fd(), memory.as_fd(), output.as_fd())?;
+    Ok((Pid::from_raw(pid).expect("a child has an ID"), channel))
 }
 
 /// Kills a spawned program with everything that it has started, and reaps it.
-pub(super) fn kill_group(child: &mut Child) {
+pub(super) fn kill_group(child: Pid) {
     // The child has not been reaped, so its ID cannot belong to another group. Both calls fail only
     // if there is nothing left to do.
-    let _ = kill_process_group(Pid::from_child(child), Signal::KILL);
-    let _ = child.wait();
+    let _ = kill_process_group(child, Signal::KILL);
+    let _ = rustix::io::retry_on_intr(|| waitid(WaitId::Pid(child), WaitIdOptions::EXITED));
 }
 
 /// Describes a program that ended without loading the preloaded library.
@@ -66,10 +54,9 @@ pub(super) fn not_hosted(status: ProcessExit, directory: &Path) -> KernelError {
 }
 
 /// Returns how the spawned program ended, if it has, without reaping it.
-pub(super) fn exit_of(child: &Child) -> Option<ProcessExit> {
-    use rustix::process::{WaitId, WaitIdOptions, waitid};
+pub(super) fn exit_of(child: Pid) -> Option<ProcessExit> {
     let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
-    let status = waitid(WaitId::Pid(Pid::from_child(child)), options).ok()??;
+    let status = waitid(WaitId::Pid(child), options).ok()??;
     let signal = status.terminating_signal().map(ProcessExit::Signal);
     signal.or(status.exit_status().map(ProcessExit::Code))
 }

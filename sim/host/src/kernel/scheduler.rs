@@ -162,14 +162,27 @@ impl EmulatedMachine {
     /// Returns the signal that the thread in `slot` must handle. Signals go to a process's first
     /// thread, and a forked child has no other.
     fn signal_for(&self, slot: usize, pid: u32) -> Option<i32> {
-        let first = slot == 0 || pid != self.server_pid;
-        self.processes.get(&pid)?.pending_signal.filter(|_| first)
+        if slot != 0 && pid == self.server_pid {
+            return None;
+        }
+        self.processes.get(&pid)?.pending_signal
     }
 
+    #[inline]
     fn ready_at(&self, slot: usize) -> u64 {
         let Some(thread) = &self.threads[slot] else {
             return NEVER;
         };
+        // A server's background threads are nearly always in this state.
+        if matches!(thread.wait, ThreadWait::Futex(_))
+            && self.signal_for(slot, thread.pid).is_none()
+        {
+            return thread.deadline;
+        }
+        self.ready_at_after_polling(slot, thread)
+    }
+
+    fn ready_at_after_polling(&self, slot: usize, thread: &Thread) -> u64 {
         let ready = match &thread.wait {
             ThreadWait::Epoll(epoll) => self.files.has_events(*epoll),
             ThreadWait::Files(files) => {
@@ -230,6 +243,8 @@ impl EmulatedMachine {
         channel.thread.store(slot as u32, Relaxed);
         channel.pid.store(pid, Relaxed);
         channel.cached.store(pid == self.server_pid, Relaxed);
+        let has_children = pid == self.server_pid && self.processes.len() > 1;
+        channel.has_children.store(has_children, Relaxed);
         channel.result.store(result, Relaxed);
         if channel.to_thread[slot].grant() {
             // If the wake-up fails, the thread never calls back, and `await_call` reports that.
@@ -238,7 +253,7 @@ impl EmulatedMachine {
         let call = self.await_call(Some(pid))?;
         self.replay_journal(pid);
         let Some(call) = call else {
-            let direct = (pid == self.server_pid).then(|| process::exit_of(&self.child));
+            let direct = (pid == self.server_pid).then(|| process::exit_of(self.child));
             return match direct.flatten().unwrap_or(ProcessExit::Unknown) {
                 ProcessExit::Signal(9) => Err(KernelError::Killed),
                 exit @ (ProcessExit::Signal(_) | ProcessExit::Code(_) | ProcessExit::Unknown) => {
@@ -269,8 +284,8 @@ impl EmulatedMachine {
             let (dead, real_pid) = match pid.map(|pid| &self.processes[&pid]) {
                 Some(running) => (running.is_dead(), running.real_pid()),
                 None => (
-                    process::exit_of(&self.child).is_some(),
-                    self.child.id() as i32,
+                    process::exit_of(self.child).is_some(),
+                    self.child.as_raw_pid(),
                 ),
             };
             if dead {

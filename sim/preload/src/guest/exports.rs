@@ -58,6 +58,13 @@ overrides! {
     getpeername(fd, address, length) => GETPEERNAME;
     accept4(fd, address, length, flags) => ACCEPT4;
     setsockopt(fd, level, name, value, length) => SETSOCKOPT;
+    close(fd) => CLOSE;
+    fdatasync(fd) => FDATASYNC;
+    socket(family, kind, protocol) => SOCKET;
+    connect(fd, address, length) => CONNECT;
+    getsockname(fd, address, length) => GETSOCKNAME;
+    getsockopt(fd, level, name, value, length) => GETSOCKOPT;
+    waitpid(pid, status, options) => WAIT4;
     getpid() => GETPID;
     open64(path, flags, mode) => OPEN;
 }

@@ -36,6 +36,8 @@ unsafe fn dispatch(shared: &SharedMemoryLayout, number: u64, arguments: Argument
             sys::GETTIMEOFDAY => clock::gettimeofday(shared, first, second),
             sys::TIME => clock::time(shared, first),
             sys::GETPID => shared.pid.load(Relaxed).into(),
+            // Sentinel looks for finished scripts in each run of its timer.
+            sys::WAIT4 if !shared.has_children.load(Relaxed) => -sys::ECHILD,
             sys::RT_SIGACTION => signals::sigaction(arguments),
             sys::CLONE if first & sys::CLONE_VM == 0 => scheduling::fork(shared, arguments),
             sys::EPOLL_WAIT | sys::EPOLL_PWAIT => sockets::epoll_wait(shared, arguments),
