@@ -1,6 +1,8 @@
 //! The speed of real servers in virtual time.
 //!
 //! `REBOUND_SERVERS=PATH[:PATH…] cargo bench -p rebound-host`
+//!
+//! Each scenario's line ends with a digest of its traces, which a change for speed must not alter.
 
 use std::env;
 use std::error::Error;
@@ -20,11 +22,12 @@ use rebound_sim::valkey::Behaviour;
 use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::thread::{CpuSet, futex, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use serde_json::{Value, json};
+use xxhash_rust::xxh3::Xxh3;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
 const SEEDS: u64 = 5;
-const ROUND_TRIPS: u32 = 100_000;
+const ROUND_TRIPS: u32 = 50_000;
 const COMMANDS: u32 = 20_000;
 /// The argument that makes this program the other side of the futex round trips.
 const ECHO: &str = "--echo";
@@ -42,15 +45,14 @@ fn main() -> Result<()> {
     let servers = env::var_os("REBOUND_SERVERS").ok_or("set REBOUND_SERVERS to a server")?;
     let floor = round_trip_seconds()?;
     println!("futex round trip on one core: {:.1} µs", floor * 1e6);
-    let handover = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../../scenarios/handover-slow.json"
-    );
     let crash = json!([{"at": "10s", "do": {"crash": {"node": "a"}}}]);
     let plans = [
-        Arc::new(load(handover.as_ref())?),
+        from_library("handover-slow")?,
         cluster("idle six-node cluster", &json!([]))?,
         cluster("six-node cluster, one crash", &crash)?,
+        from_library("anything-real")?,
+        from_library("anything-real-cluster")?,
+        from_library("anything-real-sentinel")?,
     ];
     for server in env::split_paths(&servers) {
         let behaviour = ServerBinarySelection::new(server).behaviour()?;
@@ -60,13 +62,19 @@ fn main() -> Result<()> {
         let turn = (many.real_seconds - few.real_seconds) / f64::from(COMMANDS);
         let (micros, ratio) = (turn * 1e6, turn / floor);
         println!("  a turn that serves one command: {micros:.1} µs, {ratio:.1} round trips");
+        println!("  a run of one server: {:.0} ms", few.real_seconds * 1e3);
         for plan in &plans {
             let run = time(plan, behaviour);
-            let speed = run.virtual_seconds / run.real_seconds;
-            println!("  {}: {speed:.1} times real time", plan.name);
+            println!(
+                "  {}: {:.1} times real time, {:.0} ms a run, digest {:016x}",
+                plan.name,
+                run.virtual_seconds / run.real_seconds,
+                run.real_seconds * 1e3,
+                run.digest
+            );
         }
-        let [one, two] = [1, 2].map(|jobs| runs_per_second(&plans[2], behaviour, jobs));
-        println!("  two jobs instead of one: {:.2} times", two / one);
+        let speed_up = speed_up_of_two_jobs(&plans[2], behaviour)?;
+        println!("  two jobs instead of one: {speed_up:.2} times");
     }
     Ok(())
 }
@@ -115,6 +123,11 @@ fn plan(scenario: &Value) -> Result<Arc<Plan>> {
     Ok(Arc::new(parse(&scenario.to_string(), "benchmark")?))
 }
 
+fn from_library(name: &str) -> Result<Arc<Plan>> {
+    let path = format!("{}/../../scenarios/{name}.json", env!("CARGO_MANIFEST_DIR"));
+    Ok(Arc::new(load(path.as_ref())?))
+}
+
 fn cluster(name: &str, timeline: &Value) -> Result<Arc<Plan>> {
     plan(&json!({
         "name": name,
@@ -140,35 +153,47 @@ fn reads(commands: u32) -> Result<Arc<Plan>> {
     }))
 }
 
-/// The duration of a run. Only the real time includes starting the servers and their warm-up.
+/// The run with the median real time. Only that time includes starting the servers and their
+/// warm-up.
 struct RunTime {
     real_seconds: f64,
     virtual_seconds: f64,
+    /// The hash of the traces of all seeds.
+    digest: u64,
 }
 
-/// Returns the run with the median real time.
 fn time(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> RunTime {
     let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
-    let mut runs: Vec<RunTime> = (0..SEEDS)
+    let mut digest = Xxh3::new();
+    let mut runs: Vec<(f64, u64)> = (0..SEEDS)
         .map(|seed| {
             let start = Instant::now();
-            let virtual_seconds = runner.run(seed, &mut NoTrace).virtual_ns as f64 / 1e9;
-            RunTime {
-                real_seconds: start.elapsed().as_secs_f64(),
-                virtual_seconds,
-            }
+            let report = runner.run(seed, &mut NoTrace);
+            digest.update(report.trace_hash.as_bytes());
+            (start.elapsed().as_secs_f64(), report.virtual_ns)
         })
         .collect();
-    runs.sort_by(|a, b| a.real_seconds.total_cmp(&b.real_seconds));
-    runs.swap_remove(runs.len() / 2)
+    runs.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let (real_seconds, virtual_ns) = runs[runs.len() / 2];
+    RunTime {
+        real_seconds,
+        virtual_seconds: virtual_ns as f64 / 1e9,
+        digest: digest.digest(),
+    }
 }
 
-fn runs_per_second(plan: &Arc<Plan>, behaviour: &'static Behaviour, jobs: u64) -> f64 {
+/// Returns the ratio of the runs per second on two threads and on one. Each thread runs all seeds.
+fn speed_up_of_two_jobs(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Result<f64> {
     let start = Instant::now();
-    std::thread::scope(|scope| {
-        for _ in 0..jobs {
-            scope.spawn(|| time(plan, behaviour));
-        }
+    let alone = time(plan, behaviour);
+    let one_job = start.elapsed();
+    let together = std::thread::scope(|scope| {
+        let jobs = [(); 2].map(|()| scope.spawn(|| time(plan, behaviour)));
+        jobs.map(|job| job.join().map(|run| run.digest).ok())
     });
-    (jobs * SEEDS) as f64 / start.elapsed().as_secs_f64()
+    let two_jobs = start.elapsed() - one_job;
+    if together != [Some(alone.digest); 2] {
+        return Err(format!("{} has other traces with two jobs", plan.name).into());
+    }
+    Ok(2.0 * one_job.div_duration_f64(two_jobs))
 }
