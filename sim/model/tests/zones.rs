@@ -81,7 +81,7 @@ fn a_primary_beyond_the_first_64_nodes_fails_over() {
     let (report, winners) = run(35, "3s", crash);
     assert!(winners.iter().eq(["shard-34-1"]), "{winners:?}");
     assert_eq!(report.commands.unfinished, 0);
-    let storms = &report.causes.get("connection-storm");
+    let storms = report.causes.get("connection-storm");
     assert!(
         storms.is_none_or(|it| !it.contains_key("by-server")),
         "the bus is no storm"

@@ -140,8 +140,6 @@ pub struct NodeSection {
     /// In a cluster, a primary's initial slots and ranges, such as `["0-5460", "7000"]`. If no node
     /// has this field, the slots are divided evenly.
     pub slots: Option<Vec<String>>,
-    /// Its availability zone. Faults and paths call zone `a` `zone/a`. Default: none.
-    pub zone: Option<String>,
     /// Its port. Default 6379.
     pub port: Option<u16>,
     /// In a cluster, the entry of `names` that it announces to clients
@@ -158,6 +156,9 @@ pub struct NodeSection {
     /// `CLUSTER MEET`. Default false.
     #[serde(default)]
     pub alone: bool,
+    /// Its availability zone. Faults and paths refer to zone `a` as `zone/a`. Default: none.
+    #[serde(default)]
+    pub zone: Option<String>,
 }
 
 /// A name that resolves to nodes.
