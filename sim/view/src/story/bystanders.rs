@@ -1,7 +1,7 @@
 //! Groups of similar events in a large cluster, each of which becomes one line.
 //!
 //! An event joins a group if a node outside the [`ClusterFocus`] is its subject or its object.
-//! Faults of paths and connections between nodes always do, because they repeat.
+//! Faults of paths, connections between nodes and failure flags always do, because they repeat.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use crate::run::RunState;
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::valkey::{Message, ServerEvent};
+use rebound_sim::valkey::{ClusterEvent, Message, ServerEvent};
 
 /// A group ends after this long without a new member.
 const QUIET: Duration = Duration::secs(3);
@@ -124,6 +124,18 @@ impl EventGrouper {
                 from, to, message, ..
             }) => (self.hides(run, [from, to], &message), QUIET),
             Event::Net(_) => (!has_client || (has_outsider && self.groups_clients), QUIET),
+            Event::Node(
+                _,
+                ServerEvent::Cluster(
+                    ClusterEvent::PossiblyFailing { .. }
+                    | ClusterEvent::Failed { .. }
+                    | ClusterEvent::Reachable { .. },
+                ),
+            ) if sides.0 != SentenceParty::Others => {
+                // In a partition, every node in focus flags most of the others in focus.
+                sides.1 = SentenceParty::Any;
+                (true, QUIET)
+            }
             Event::Node(..) => (has_outsider && !has_client, QUIET),
             Event::Fault { .. } => {
                 sides.1 = SentenceParty::Any;

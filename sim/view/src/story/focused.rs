@@ -4,13 +4,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::bystanders::{EventGroupId, EventGrouper, RecordPlacement};
-use super::{Story, StoryFilter, StoryLine};
+use super::{Story, StoryFilter, StoryLine, is_handshake};
 use crate::focus::ClusterFocus;
 use crate::run::RunState;
 use rebound_engine::Time;
-use rebound_net::HostId;
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::Record;
+use rebound_sim::trace::{Event, Record};
+use rebound_sim::valkey::Role;
 
 /// The most lines that wait for a summary before them. Beyond it, that summary's group is ended.
 const MAX_WAITING_LINES: usize = 10_000;
@@ -64,6 +65,7 @@ impl<T: Copy> FocusedStory<T> {
         grouper.update_focus(record);
         match grouper.place(run, record, self.filter.selects(run, record)) {
             RecordPlacement::Hidden => {}
+            RecordPlacement::Alone if is_first_handshake(run, record) => {}
             RecordPlacement::Alone => {
                 let lines = self.story.render(run, record, &self.filter);
                 self.enqueue(lines, tag);
@@ -121,4 +123,19 @@ impl<T: Copy> FocusedStory<T> {
             self.waiting.pop_front();
         }
     }
+}
+
+/// Returns whether `record` delivers a message of the handshake with which every replica starts.
+fn is_first_handshake(run: &RunState, record: &Record) -> bool {
+    let Event::Net(TcpEvent::Delivered {
+        from, to, message, ..
+    }) = record.event
+    else {
+        return false;
+    };
+    let [Some(from), Some(to)] = [from, to].map(|host| run.plan().node_at(host)) else {
+        return false;
+    };
+    let is_starting = |node| run.node(node).is.role == Role::Replica && !run.node(node).linked;
+    is_handshake(message) && (is_starting(from) || is_starting(to))
 }
