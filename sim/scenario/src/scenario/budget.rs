@@ -169,8 +169,9 @@ impl Plan {
         let fan_out = u64::from(mix.publish) * (subscribers + 2 * nodes)
             + u64::from(mix.spublish) * subscribers;
         let shares: u64 = mix.shares().map(|(_, share)| u64::from(share)).sum();
-        // The client wakes and receives. Every node of the shard receives and wakes.
-        requests * (2 + 2 * shard) + fan_out.div_ceil(shares.max(1))
+        // Each request and its reply arrive, and so does the write at every node of the shard, which
+        // wakes it.
+        2 * requests + 2 * shard + fan_out.div_ceil(shares.max(1))
     }
 }
 
