@@ -1,4 +1,4 @@
-//! Bisection of a finding over server versions, their rules and the remedies.
+//! Finds the server version, rule or proposed fix with which a failure appears or disappears.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Progress reporting and cancellation.
+//! The callback through which a batch job reports progress and warnings, and can be cancelled.
 
 use std::ops::ControlFlow;
 

@@ -1,5 +1,5 @@
-//! Reader for `--schedule`, which accepts three formats: the output of `run --record`, a regression
-//! file, and the positional schedules of release d236899.
+//! Reads the recorded random choices that `--schedule` replays, in three formats: the output of
+//! `run --record`, a regression file, and the legacy format of release d236899.
 
 use std::collections::BTreeMap;
 use std::path::Path;

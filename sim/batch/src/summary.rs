@@ -1,4 +1,4 @@
-//! The description of a run's events, in full or in ten lines.
+//! Describes a run's events as text, in full or as a ten-line summary.
 
 use rebound_sim::results::Finding;
 use rebound_view::{StoryFilter, StoryKind, StoryLine, StorySink};

@@ -1,4 +1,4 @@
-//! A single repeatable run, and the check that it is deterministic.
+//! The inputs that determine one run, and the check that repeating the run gives the same trace.
 
 use std::cell::RefCell;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The clients' part in a state transition of the model checker.
+//! Runs the simulated clients during a state transition of the model checker.
 
 use rebound_engine::Duration;
 use rebound_net::{ConnectFailure, HostId};

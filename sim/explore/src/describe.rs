@@ -1,4 +1,4 @@
-//! Descriptions of the steps of an interleaving.
+//! Describes the steps of a model checker's counterexample as text.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! A scenario without its times, as the model checker uses it.
+//! Converts a scenario to the model checker's input, which has its clients and steps but no times.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The state of an exploration: all processes, the data in flight, and the remaining fault budget.
+//! The model checker's state: all processes, the data in flight, and the remaining fault budget.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};

@@ -1,4 +1,4 @@
-//! The steps from which the model checker builds interleavings.
+//! The model checker's atomic steps, such as delivering a message or crashing a process.
 
 use rebound_sim::valkey::NodeId;
 

@@ -1,4 +1,4 @@
-//! Conversion of an interleaving into a timed run.
+//! Turns an event order found by the model checker into a simulator run with concrete times.
 //!
 //! An interleaving only orders events, whereas a run has times and a named random choice for each
 //! segment's delay. So each step is assigned a time, and each segment the delay that makes it

@@ -1,5 +1,5 @@
-//! Timer steps, partial-order reduction, and the checks on a state. Virtual time advances only when
-//! the search fires a timer.
+//! The model checker's timer steps, partial-order reduction and invariant checks. Virtual time
+//! advances only when the search fires a timer.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::Input;

@@ -1,4 +1,4 @@
-//! State transitions: a step delivers input to processes, which react by sending messages.
+//! Executes a model checker step: delivers input to processes, and queues the messages they send.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! Untimed connections, which deliver in order after arbitrary delays.
+//! The model checker's connections, which deliver messages in order after arbitrary delays.
 
 use std::ops::{Deref, DerefMut};
 

@@ -1,4 +1,4 @@
-//! Random timelines and faults.
+//! Generates the operator commands and faults of a random scenario.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Random client groups and workloads.
+//! Generates the client groups and workloads of a random scenario.
 
 use rebound_sim::client::PRESETS;
 use serde_json::{Map, Value, json};

@@ -1,4 +1,4 @@
-//! A seeded random stream.
+//! The seeded random number stream from which scenarios are generated.
 
 use rebound_engine::{RandomChooser, StreamId};
 

@@ -1,4 +1,4 @@
-//! Random network settings.
+//! Generates the network settings of a random scenario.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Random end times for the faults, the load and the recovery of a run.
+//! Picks the times at which faults, client load and recovery end in a random scenario.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! The operations of a parsed history, in the form that the searches use.
+//! The operations of a parsed history, in the form that the linearizability checker uses.
 
 use clojure_reader::edn::Edn;
 use rebound_engine::Time;

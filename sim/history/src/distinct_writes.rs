@@ -1,4 +1,4 @@
-//! The fast check for a single key whose written values are all distinct.
+//! The fast linearizability check for a single key whose written values are all distinct.
 //!
 //! Such a history is converted for [`crate::single`], which stays cheap at any concurrency.
 

@@ -1,4 +1,4 @@
-//! Errors in the text of a history.
+//! The error type for parsing a Jepsen history, with line and column.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! An interner for lists, which keeps search states small.
+//! An interner for lists, which keeps the states of the linearizability search small.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

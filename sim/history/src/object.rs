@@ -1,4 +1,4 @@
-//! The supported kinds of object, and the names of their operations.
+//! The data types (register, mutex, key-value store) whose histories can be checked.
 
 use clojure_reader::edn::Edn;
 use strum::VariantArray;

@@ -1,4 +1,4 @@
-//! The values that the operations not yet linearized have read.
+//! Tracks the values that the remaining operations read, to prune the linearizability search.
 //!
 //! All other values are equivalent, so the search merges them. This matters for concurrent appends,
 //! most of whose orders are never read.

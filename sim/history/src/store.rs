@@ -1,5 +1,5 @@
-//! The general specification: keys that are read, written, swapped and appended to, with values
-//! that may repeat.
+//! The sequential specification of a key-value store for linearizability checking: reads, writes,
+//! compare-and-swap and appends, with values that may repeat.
 //!
 //! An operation of unknown outcome never completes, so such operations accumulate. Identical ones
 //! are interchangeable, so a state only counts how many of each kind have taken effect. A state

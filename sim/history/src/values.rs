@@ -1,4 +1,4 @@
-//! Interned EDN values, which keep search states small.
+//! Interning of a Jepsen history's EDN values, which keeps the linearizability search small.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

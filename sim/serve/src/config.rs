@@ -1,4 +1,4 @@
-//! The configuration of a session: everything that determines it except the clients' actions.
+//! The configuration of a `rebound serve` run: scenario, server behaviour, seed and ports.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The steps of a session: the actions of real clients, as the servers see them.
+//! Timestamped actions of real clients, such as connecting, sending and closing, kept for replay.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

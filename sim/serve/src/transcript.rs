@@ -1,4 +1,4 @@
-//! The transcript of a session: every connection, request and reply, with times.
+//! The record of real clients' traffic: every connection, request and reply, with times.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;

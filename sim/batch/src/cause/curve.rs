@@ -1,5 +1,5 @@
-//! The reproduction curve: the share of random continuations that reproduce the finding, as a
-//! function of the instant at which they branch off.
+//! Measures how often a failure recurs when its run is continued from a given instant with fresh
+//! random choices, as a curve over that instant.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Variations of a run, each tested for whether it reproduces the finding.
+//! Reruns a failing run with one change at a time, to test whether the failure still occurs.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The regression file, `regressions.json`.
+//! The format of `regressions.json`, which pins seeds and the results expected of them.
 
 use std::path::Path;
 

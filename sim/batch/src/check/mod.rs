@@ -1,4 +1,4 @@
-//! `rebound check`: regression seeds and scenario expectations.
+//! `rebound check`: reruns pinned regression seeds and verifies each scenario's expected results.
 
 mod bless;
 mod execute;

@@ -1,4 +1,4 @@
-//! The checksum of a checkpoint: XXH3-128 of the compact JSON of its origin and its content.
+//! The checksum of a checkpoint: XXH3-128 of the compact JSON of its build information and content.
 
 use serde::Serialize;
 use xxhash_rust::xxh3::Xxh3Default;

@@ -1,4 +1,4 @@
-//! Checkpoints for `--resume`, `merge` and `report`.
+//! Checkpoint files, which save a batch job's partial results for `--resume`, `merge` and `report`.
 //!
 //! Sweeps and comparisons share this mechanism. Each supplies its state as a [`CheckpointedJobState`].
 

@@ -1,4 +1,4 @@
-//! The identity of the simulator that produced a checkpoint.
+//! The model version and release that a checkpoint records, to keep incompatible results apart.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! The reference from a checkpoint to its scenario.
+//! Identifies a checkpoint's scenario by name, path, overrides and hash.
 
 use std::path::Path;
 use std::sync::Arc;

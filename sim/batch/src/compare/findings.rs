@@ -1,4 +1,4 @@
-//! Finding counts per check under one behaviour.
+//! Counts each check's violations over the runs of one server behaviour in `rebound compare`.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Server load: the peak request rate of a node, and the burst after postponed commands are
-//! released.
+//! Measures server load in a run: a node's peak request rate, and the burst of requests after
+//! postponed commands are released, as when a client pause ends.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;

@@ -1,4 +1,4 @@
-//! The metrics of a run, and the trace sink that computes them.
+//! Computes the per-run metrics of `rebound compare`, such as redirects and outages, from a trace.
 
 use super::hand_over::HandOverTracker;
 use super::load::PeakLoadTally;

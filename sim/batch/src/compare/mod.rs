@@ -1,5 +1,5 @@
-//! Paired comparison of behaviours, or of variants of a scenario: the same seeds under each, with
-//! metrics and confidence intervals.
+//! `rebound compare`: runs the same seeds under several server behaviours (versions and fixes) or
+//! scenario variants, and reports metrics with confidence intervals.
 //!
 //! Random streams are named after what they decide, so one seed gives every behaviour the same
 //! arrivals, delays, losses and faults, as long as it draws the same choices. Runs are therefore

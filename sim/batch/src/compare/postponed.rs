@@ -1,4 +1,4 @@
-//! The number and duration of postponed commands.
+//! Measures how many commands servers postpone in a run, as in a client pause, and for how long.
 
 use super::series::SeriesTally;
 use rebound_engine::{Duration, Time};

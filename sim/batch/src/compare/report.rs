@@ -1,4 +1,4 @@
-//! The report of a comparison.
+//! The report types of `rebound compare`: metrics and their differences between server behaviours.
 
 use std::collections::BTreeMap;
 

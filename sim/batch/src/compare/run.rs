@@ -1,4 +1,4 @@
-//! Execution of a comparison: one scenario at a time, every seed under every behaviour.
+//! Runs `rebound compare`: one scenario at a time, every seed under every server behaviour.
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;

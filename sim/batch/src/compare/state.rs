@@ -1,4 +1,4 @@
-//! The checkpointed state of a comparison.
+//! The options and partial results that `rebound compare` saves in a checkpoint.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;

@@ -1,4 +1,4 @@
-//! The accumulated metrics of one scenario under several behaviours.
+//! Accumulates the metrics of one scenario's runs, separately for each server behaviour compared.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The worker side of a comparison. A job is one seed under every behaviour.
+//! The worker threads of `rebound compare`, which run each seed under every server behaviour.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,4 +1,4 @@
-//! Mutation testing of one scenario: its runs with an injected bug against those without.
+//! Decides whether a scenario detects an injected bug, by comparing runs with and without the bug.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Known failures from the scenario library, and the test of whether a search has found one.
+//! Known failures from the bundled scenarios, and the test of whether a fault search found one.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! Candidates for a smaller run, and the test of whether they reproduce the finding.
+//! Candidates for a smaller failing run, and the test of whether they still reproduce the failure.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

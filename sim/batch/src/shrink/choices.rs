@@ -1,4 +1,4 @@
-//! Edits of a run's recorded random choices: resetting random choices to their defaults, and
+//! Minimises a failing run's recorded random choices, by resetting them to their defaults or
 //! simplifying their values.
 
 use std::cmp::Reverse;

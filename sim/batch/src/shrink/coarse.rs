@@ -1,5 +1,5 @@
-//! Coarse reductions: one client instead of a thousand, default choices, and randomly scheduled
-//! faults turned into timeline steps.
+//! Large reductions for minimising a failing run: one client instead of a thousand, default random
+//! choices, and random faults turned into fixed timeline steps.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

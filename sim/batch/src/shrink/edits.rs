@@ -1,5 +1,5 @@
-//! Edits of a scenario: removing parts, making numbers and times smaller or rounder, and replacing
-//! distributions with constants.
+//! The scenario edits that minimise a failing run: removing parts, making numbers and times smaller
+//! or rounder, and replacing distributions with constants.
 
 use std::ops::Range;
 use std::sync::Arc;

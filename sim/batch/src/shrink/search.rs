@@ -1,5 +1,5 @@
-//! The greedy search: edits are tried in parallel, and the first in order that reproduces the
-//! finding is kept.
+//! The greedy search that minimises a failing run: it tries edits in parallel, and keeps the first
+//! in order that still reproduces the failure.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;

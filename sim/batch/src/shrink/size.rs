@@ -1,4 +1,4 @@
-//! The size of a run, by which minimisation is measured.
+//! The size of a run in clients, nodes, steps and events, which `rebound shrink` minimises.
 
 use rebound_sim::results::RunReport;
 use schemars::JsonSchema;

@@ -1,4 +1,4 @@
-//! The fuzzer: generates the injections of each run, executes it, and feeds the result back.
+//! The fuzzing loop: picks the faults for each run, executes it, and feeds its coverage back.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

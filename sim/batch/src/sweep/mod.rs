@@ -1,4 +1,4 @@
-//! A sweep: one scenario over a range of seeds.
+//! `rebound sweep`: runs one scenario over a range of seeds in parallel and sums the results.
 
 mod chunks;
 mod detail;

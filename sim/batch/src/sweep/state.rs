@@ -1,4 +1,4 @@
-//! The checkpointed state of a sweep.
+//! The options and partial results that a seed sweep saves in a checkpoint.
 
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{LogHistogram, SweepIdentity, SweepReport, SweepTally};

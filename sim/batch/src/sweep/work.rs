@@ -1,4 +1,4 @@
-//! The worker side of a sweep. Workers share only the queue of seeds and a few counters.
+//! The worker threads of a seed sweep, which share only the queue of seeds and a few counters.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Scenes: intervals of a run with stable roles, and the nodes that a fault targets in them.
+//! Intervals of a run in which no server changes role, and the nodes that faults target in them.
 
 use rebound_engine::Time;
 use rebound_sim::scenario::{Plan, StepTiming};

@@ -1,4 +1,4 @@
-//! The scenario actions that make up each kind of injected fault or operator command.
+//! Builds the scenario actions for each kind of fault or command that the fault search injects.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{AddressBook, HASH_SLOTS, HashSlot, NodeId, Persistence};

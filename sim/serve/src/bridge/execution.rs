@@ -1,5 +1,4 @@
-//! The server side of the bridge: executes a real client's request once it reaches a simulated node
-//! or Sentinel.
+//! Executes a real client's request once it reaches a simulated node or Sentinel.
 
 use rebound_sim::sentinel::SentinelInfo;
 use rebound_sim::valkey::{

@@ -1,4 +1,4 @@
-//! The bridge between real clients and the model.
+//! Connects real clients to the simulated network and servers.
 //!
 //! It turns session steps into simulated dials and requests, and simulated replies into bytes. It
 //! does no I/O and reads no clock.

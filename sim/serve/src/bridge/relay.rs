@@ -1,4 +1,4 @@
-//! The bridge to real servers: requests and replies pass as bytes, with only addresses changed.
+//! Relays bytes between real clients and real servers, rewriting only the addresses in them.
 //!
 //! Replies are paired with requests only to judge the session. If a pairing is wrong, as after
 //! `CLIENT REPLY OFF`, the client still gets every byte in order.

@@ -1,4 +1,4 @@
-//! The client side of the bridge: encodes a reply once it has crossed the simulated network.
+//! Encodes a reply as RESP for a real client, once it has crossed the simulated network.
 
 use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;

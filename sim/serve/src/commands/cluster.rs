@@ -1,4 +1,4 @@
-//! `CLUSTER` and related commands (cluster.c, cluster_legacy.c).
+//! Handlers of `CLUSTER` and related commands for real clients (cluster.c, cluster_legacy.c).
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Command lookup and the checks that precede the gates (`lookupCommand`, `commandCheckExistence`,
-//! `commandCheckArity` and `authRequired`, server.c).
+//! Looks up a real client's command and checks its arity and authentication (`lookupCommand`,
+//! `commandCheckExistence`, `commandCheckArity` and `authRequired`, server.c).
 
 use rebound_sim::valkey::{BaseVersion, Behaviour, CommandKind, ErrorKind};
 

@@ -1,4 +1,4 @@
-//! The handlers of real clients' commands, which run once a request has passed the gates. Each is
+//! The handlers of real clients' commands, run once the checks of `processCommand` pass. Each is
 //! named after its command, and gives the replies of Valkey 8.0.1 unless it says otherwise.
 
 mod cluster;

@@ -1,4 +1,4 @@
-//! The bytes behind the model's numeric IDs: keys, values, messages and scripts.
+//! Stores real clients' keys, values, messages and scripts, which the model knows only by ID.
 //!
 //! Values are immutable. Each write creates a new one, and a server knows only the ID of each key's
 //! latest write. Replication lag, snapshots and lost writes therefore need no code here.

@@ -1,4 +1,4 @@
-//! Transactions and `WAIT`, which the model implements (multi.c, replication.c).
+//! Handlers that pass real clients' transactions and `WAIT` to the model (multi.c, replication.c).
 
 use rebound_sim::valkey::{Command, ModuleCallOutcome};
 

@@ -1,4 +1,4 @@
-//! The running commentary of a live session: one story line for each notable event.
+//! Prints a line for each notable event, such as a fault, while `rebound serve` runs.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! A live session on loopback ports in real time. No other module of this crate uses sockets or the
-//! wall clock.
+//! Serves a simulated deployment on loopback ports in real time. No other module of this crate uses
+//! sockets or the wall clock.
 
 #![expect(
     clippy::disallowed_types,

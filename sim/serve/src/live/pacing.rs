@@ -1,5 +1,5 @@
-//! The live frontend, which keeps virtual time in step with the wall clock and timestamps each
-//! action.
+//! Keeps virtual time in step with the wall clock while real clients are served, and timestamps
+//! each of their actions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

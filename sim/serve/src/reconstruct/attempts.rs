@@ -1,5 +1,5 @@
-//! Extraction of each sending of an application's command (an attempt) from the traffic. An attempt
-//! is one sending of an application's command.
+//! Extracts from real clients' recorded traffic each attempt to execute a command: its first
+//! sending or a retry.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

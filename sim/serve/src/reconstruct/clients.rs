@@ -1,4 +1,4 @@
-//! Grouping of connections into clients.
+//! Infers which recorded connections belong to the same real client.
 
 use std::collections::{BTreeMap, BTreeSet};
 

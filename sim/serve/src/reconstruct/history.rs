@@ -1,4 +1,4 @@
-//! The history of operations for the `stale-read` and `linearizability` checks.
+//! Builds the operation history for the `stale-read` and `linearizability` checks from the traffic.
 //!
 //! Those checks model strings that are set and counters that grow by one. A key is included only if
 //! nothing else was done to it: no write with options, in a transaction or in a script, and no

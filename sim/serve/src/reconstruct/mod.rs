@@ -1,4 +1,4 @@
-//! Reconstruction of the clients, their commands and the outcomes from a complete transcript. The
+//! Infers real clients, their commands and the outcomes from a complete record of the traffic. The
 //! result is the trace events that simulated clients would have emitted.
 
 mod attempts;

@@ -1,4 +1,4 @@
-//! A flat view of a real server's reply in RESP2 or RESP3.
+//! Splits a real server's RESP2 or RESP3 reply into tokens, so that its addresses can be rewritten.
 //!
 //! A real client must get the server's own bytes, so a reply is split into tokens that can be put
 //! together again unchanged, and is never decoded into values.

@@ -1,4 +1,4 @@
-//! The session file that `serve --record` writes.
+//! The file in which `serve --record` saves real clients' actions for replay.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! A finished session with real clients, and its conversion to a plan that runs like any other.
+//! A recording of real clients' actions, and its conversion to a scenario that can be replayed.
 
 mod file;
 

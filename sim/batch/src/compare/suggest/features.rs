@@ -1,4 +1,4 @@
-//! The version checks that keep a suggestion to features that the servers have.
+//! Server version checks, so that `compare --suggest` proposes only features that the servers have.
 
 use rebound_sim::valkey::BaseVersion;
 

@@ -1,4 +1,4 @@
-//! The search for changes that an operator can make, ranked by their measured effect.
+//! `compare --suggest`: tries changes to settings and procedure, and ranks them by measured effect.
 //!
 //! The unchanged scenario runs on all seeds. Every candidate is screened on the few seeds that went
 //! worst, and the most promising ones then run on all seeds. The number of runs follows from the

@@ -1,4 +1,4 @@
-//! Candidate changes to the operator's procedure, as edits of the timeline's JSON.
+//! Generates the changes to the operator's failover procedure that `compare --suggest` tries.
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{MONITORED, Plan};

@@ -1,4 +1,4 @@
-//! Paired comparison of scenarios with each other, each under its own behaviour.
+//! Compares variants of a scenario, such as different settings, by running each on the same seeds.
 
 mod report;
 mod tally;

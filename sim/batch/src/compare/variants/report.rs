@@ -1,4 +1,4 @@
-//! The part of a comparison's report that compares its scenarios with each other.
+//! The report types for comparing scenario variants: metrics, differences and suggested changes.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The accumulated runs of one variant of a scenario, and their statistics.
+//! Accumulates the metrics of one scenario variant's runs, and computes their statistics.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Abstract states: the servers' roles and failover progress, without names, data or clocks.
+//! Reduces the servers' state to roles and failover progress, so the fuzzer can detect new states.
 
 use rebound_engine::Time;
 use rebound_generate::swarm::{SENTINEL_DECISIONS, StableRoleInterval};

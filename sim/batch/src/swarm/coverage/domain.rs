@@ -1,4 +1,4 @@
-//! The set of coverage points that a fault search can reach in a given scenario.
+//! Computes which combinations of event, failover phase and in-flight message a scenario can reach.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::FaultKind;

@@ -1,4 +1,4 @@
-//! The coverage report: totals, and the events that never occurred.
+//! The coverage report of a fault search: totals, and the kinds of event that never occurred.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The trace sink that records a run's coverage.
+//! Computes the fault-search coverage of one run from its trace events.
 
 use rebound_engine::Time;
 use rebound_net::{ConnId, TcpEvent};
