@@ -1,4 +1,4 @@
-//! The entry point that compares a recording of real servers with the model, by kind of deployment.
+//! Compares a recording of real servers with the model, dispatching on the kind of deployment.
 
 use rebound_sim::scenario::truncate;
 use rebound_sim::valkey::Behaviour;

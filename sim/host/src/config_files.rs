@@ -1,4 +1,4 @@
-//! The lines of `valkey.conf` and `nodes.conf` that follow from a scenario, wherever a server runs.
+//! Generates `valkey.conf` and `nodes.conf` lines for real servers from a scenario.
 
 use std::fmt::Display;
 

@@ -1,4 +1,4 @@
-//! The user's choice of binaries, and the options of their runs.
+//! Options that select which real server binaries a simulation runs, and how it runs them.
 
 use std::fmt;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! The simulator's mapping of the shared memory.
+//! The simulator's end of the shared memory through which a real server forwards system calls.
 
 use std::fs::File;
 use std::io;

@@ -1,4 +1,4 @@
-//! The part of the file system that a hosted server can see.
+//! Classifies file paths, to restrict a sandboxed server's view of the file system.
 
 use crate::abi::DATA_DIRECTORY;
 

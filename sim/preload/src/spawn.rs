@@ -1,4 +1,4 @@
-//! The start of a server's process, and its set-up before `exec`.
+//! Spawns a server process with the library preloaded, and sets the child up before `exec`.
 
 use std::ffi::{CStr, CString, OsStr, c_char, c_int, c_void};
 use std::io;

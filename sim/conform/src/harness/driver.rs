@@ -1,5 +1,5 @@
-//! Low-level control of the harness for a caller with its own schedule: starting single nodes,
-//! stepping time and collecting replies asynchronously.
+//! Low-level control of the model's servers in the test harness: starting single nodes, advancing
+//! time and collecting replies asynchronously.
 
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, HostId};

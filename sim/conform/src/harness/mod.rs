@@ -1,4 +1,4 @@
-//! A test harness that steps the model's servers by hand.
+//! A test harness in which the caller advances the model's servers step by step.
 //!
 //! There is no event queue and no network model: a message arrives at once unless its link is held
 //! or delayed. A test therefore observes only the servers' own rules.

@@ -1,5 +1,5 @@
-//! The model's clients on real connections. Their requests are encoded as RESP, and the replies are
-//! decoded into their inputs.
+//! Runs the simulator's client logic over real TCP connections. Their requests are encoded as RESP,
+//! and the replies are decoded into their inputs.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

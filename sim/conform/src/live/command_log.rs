@@ -1,4 +1,4 @@
-//! Conversion of the clients' trace events to the command (`op`) lines of a recording.
+//! Converts the clients' trace events to the per-command (`op`) lines of a run's recording file.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! The state that all tasks of a live run share: plan, clock, processes, path faults, recording and
-//! pending triggers.
+//! The state that all async tasks of a run on real servers share: scenario plan, clock, processes,
+//! network faults, recording and pending triggers.
 
 use std::cell::{Cell, RefCell};
 use std::net::IpAddr;

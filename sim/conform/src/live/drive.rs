@@ -1,4 +1,4 @@
-//! One live run, from starting the servers to collecting the results.
+//! Executes a scenario once on real servers, from starting them to collecting the results.
 
 use std::cell::{Cell, RefCell};
 use std::net::Ipv4Addr;

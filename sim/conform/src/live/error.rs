@@ -1,4 +1,4 @@
-//! The errors of a live run.
+//! The error types for running a scenario on real servers.
 
 use std::fmt;
 

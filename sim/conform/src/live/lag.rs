@@ -1,4 +1,4 @@
-//! Measurement of the driver's scheduling lag, which must not be blamed on the servers.
+//! Measures the lag of Rebound's own event loop, so that it is not mistaken for server latency.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};

@@ -1,5 +1,5 @@
-//! Conversion of one seed's random faults into timeline steps, so that its run can be repeated
-//! live.
+//! Converts one seed's random faults into scheduled scenario steps, so that they can be repeated on
+//! real servers.
 
 use std::sync::Arc;
 

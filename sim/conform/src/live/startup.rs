@@ -1,4 +1,4 @@
-//! The startup of a live run, which waits until all servers respond and all replicas are in sync.
+//! Waits, before a scenario starts, until all real servers respond and all replicas are in sync.
 
 use std::rc::Rc;
 use std::time::{Duration, Instant};

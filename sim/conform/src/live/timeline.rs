@@ -1,4 +1,4 @@
-//! Execution of a scenario's timeline on real servers and Sentinels.
+//! Executes a scenario's scheduled commands and faults on real servers and Sentinels.
 
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};

@@ -1,5 +1,5 @@
-//! Release of `BLPOP` calls without a timeout when the load ends. The model's servers answer them
-//! as if they had timed out, and `CLIENT UNBLOCK` does the same on real servers.
+//! Releases untimed `BLPOP` calls when the workload ends. The model's servers answer them as if
+//! they had timed out, and `CLIENT UNBLOCK` does the same on real servers.
 
 use std::time::Duration;
 

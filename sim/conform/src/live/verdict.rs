@@ -1,4 +1,4 @@
-//! Confirmation or refutation of the model's findings by a run on real servers.
+//! Decides whether a run on real servers confirms or refutes the violations found in the model.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! The algorithm that compares one run in real time with the model, for standalone servers,
-//! clusters and Sentinels: each fact of the real run must occur in some model run, and each fact of
-//! all model runs must occur in the real one.
+//! Checks a run of real standalone servers, a cluster or Sentinels against many simulated runs:
+//! everything observed in the real run must occur in some simulated run, and everything common to
+//! all simulated runs must occur in the real one.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,4 +1,4 @@
-//! The model's checks, applied to the trace of a live run.
+//! Applies the simulator's correctness checks to the trace of a run on real servers.
 
 use std::collections::BTreeMap;
 

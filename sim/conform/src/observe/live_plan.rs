@@ -1,5 +1,5 @@
-//! Adjustments that make a plan match a live run, which starts after the replicas have connected
-//! and whose timing has jitter.
+//! Adjusts a scenario so that its simulation matches a run on real servers, which starts after the
+//! replicas have connected and whose timing has jitter.
 
 use std::iter::successors;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The recording format: one JSON object per line, in time order.
+//! The file format for recorded runs of real servers: one JSON object per line, in time order.
 //!
 //! `t` is in milliseconds since the start of the run. `who` names the source of the line:
 //! - `lab` is the recorder that runs the script, and `admin` is its operator.

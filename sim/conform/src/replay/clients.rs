@@ -1,4 +1,4 @@
-//! The clients of a recording: their commands, the nodes they asked and the replies.
+//! Extracts the client traffic from a recording: each command, its target nodes and its replies.
 
 use std::collections::BTreeMap;
 

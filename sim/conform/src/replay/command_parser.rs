@@ -1,4 +1,4 @@
-//! The parser of recorded commands.
+//! Parses the text of recorded Valkey commands into the model's command type.
 
 use rebound_sim::valkey::codec::{self, SymbolTable};
 use rebound_sim::valkey::{AddressBook, Command};

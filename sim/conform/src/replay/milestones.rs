@@ -1,4 +1,4 @@
-//! The milestones of a standalone failover, from server logs and from the model's trace.
+//! Extracts the steps of a `FAILOVER`, such as promotion, from server logs and the model's trace.
 //!
 //! | in the log | in the model |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! Step-by-step replay of a standalone recording in the model.
+//! Step-by-step replay, in the model, of a recorded run of real standalone servers.
 //!
 //! [`script`], [`clients`] and [`calibration`] read the recording, [`playback`] runs it on the
 //! harness, and [`compare`] compares the result with the recording.

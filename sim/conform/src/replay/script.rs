@@ -1,5 +1,5 @@
-//! The script of a standalone recording: the actions of the recorder and the operator, and the
-//! conditions that they waited for.
+//! Extracts the test script from a recording of standalone servers: its faults, its admin commands
+//! and the conditions that it waited for.
 //!
 //! Playback times each step relative to the last wait before it, not by its absolute time, so that
 //! the model may take its own time to reach each condition.

@@ -1,4 +1,4 @@
-//! The comparison of two samples of runs, metric by metric.
+//! Statistical comparison of real-server runs with model runs, metric by metric.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;

@@ -1,4 +1,4 @@
-//! The quantities that are measured in each run, and their tolerances.
+//! The metrics on which real-server runs and model runs are compared, and their tolerances.
 
 use std::collections::BTreeMap;
 

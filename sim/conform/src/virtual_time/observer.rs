@@ -1,4 +1,4 @@
-//! The observer that reduces a run's trace and report to metrics.
+//! Computes a run's metrics from its trace and report, to compare real servers with the model.
 //!
 //! It reads only what `rebound-host` can derive from a real server's replies, log and `INFO`. For
 //! example, a server does not log `PFAIL`, so that is no metric.

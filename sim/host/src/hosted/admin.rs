@@ -1,4 +1,4 @@
-//! A connection from a server's own machine, for the operator or for observation.
+//! A loopback connection to a real server, for admin commands and status queries.
 
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;

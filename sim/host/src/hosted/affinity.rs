@@ -1,4 +1,4 @@
-//! Keeps a run on one processor.
+//! Pins the simulator thread and its server processes to one CPU.
 //!
 //! The simulator and its servers never run at the same time, and a hand-off between two cores costs
 //! several times as much as one on the same core. Servers inherit the affinity, so jemalloc also

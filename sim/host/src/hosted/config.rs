@@ -1,5 +1,5 @@
-//! The configuration files of real servers in virtual time, and the scenarios that they cannot
-//! express.
+//! Generates the configuration files of real servers in virtual time, and rejects scenarios that
+//! those files cannot express.
 
 use rebound_engine::Duration;
 use rebound_sim::real::simulated_ip;

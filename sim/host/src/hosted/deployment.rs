@@ -1,4 +1,4 @@
-//! All real processes of a run, behind the world's [`RealServerProcesses`] interface.
+//! Runs a scenario's real server processes for the simulator, through [`RealServerProcesses`].
 
 use std::collections::BTreeMap;
 use std::fs;

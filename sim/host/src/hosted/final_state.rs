@@ -1,4 +1,4 @@
-//! The inspection of the nodes at the end of a run.
+//! Checks at the end of a run which of the clients' writes the real nodes still hold.
 //!
 //! The ledger trusts replication offsets. A server with a bug can report the right offset and hold
 //! the wrong data, so the primaries' keys are also read and compared with what the clients wrote.

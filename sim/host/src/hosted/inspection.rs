@@ -1,4 +1,4 @@
-//! Collection of the real nodes' final state for the checks ([`rebound_sim::inspection`]).
+//! Collects the real nodes' final state for the correctness checks ([`rebound_sim::inspection`]).
 
 use rebound_sim::inspection::{DataComparison, SlotListing, SlotView};
 use rebound_sim::real::{Context, Effect, FinalNodeState, ServerError};

@@ -1,4 +1,4 @@
-//! Connections between two real servers.
+//! Carries TCP connections between real servers over the simulated network.
 //!
 //! The simulated network carries a small [`Message`] for each segment. The bytes wait at the
 //! receiving end and are released as the messages arrive, which TCP keeps in order.

@@ -1,4 +1,4 @@
-//! Real servers as the nodes and Sentinels of a scenario.
+//! Runs real server processes as the nodes and Sentinels of a simulated scenario.
 //!
 //! [`deployment`] implements the world's interface. It moves bytes between the simulated network and
 //! each server's kernel ([`links`], [`clients`]). It watches the servers from outside ([`admin`],

@@ -1,4 +1,4 @@
-//! The replies to the operator's commands, and the probes that test its `WAIT`s.
+//! Handles replies to admin commands, and verifies each `WAIT` by reading its key from the nodes.
 //!
 //! A replica with a bug can acknowledge an offset that it has not applied, so offsets cannot confirm
 //! a `WAIT`. Each node is instead asked for the key of the connection's last `SET`. The kernel

@@ -1,4 +1,4 @@
-//! One node or Sentinel: its directory, its current process, and what has been observed of it.
+//! Manages one real node or Sentinel: its directory, its current process and its observed state.
 
 use std::collections::BTreeSet;
 use std::fs;

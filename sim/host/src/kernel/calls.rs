@@ -1,4 +1,4 @@
-//! The dispatch of system calls, and the calls that manage threads, processes and the log.
+//! Dispatches a real server's system calls, and emulates those for threads, processes and logging.
 
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;

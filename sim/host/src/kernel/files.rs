@@ -1,4 +1,4 @@
-//! Open file descriptions: sockets, pipes and epoll instances. This module does no real I/O.
+//! The simulated kernel's open sockets, pipes and epoll instances. This module does no real I/O.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -1,4 +1,4 @@
-//! The socket options of TCP keepalive.
+//! Emulation of the TCP keepalive socket options in the simulated kernel.
 
 use rebound_net::TcpKeepalive;
 use rustix::io::Errno;

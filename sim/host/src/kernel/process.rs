@@ -1,4 +1,4 @@
-//! The real processes behind a machine: starting, inspecting and killing them.
+//! Starts, inspects and kills the real OS processes that run on the simulated kernel.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};

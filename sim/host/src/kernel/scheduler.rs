@@ -1,4 +1,4 @@
-//! Thread scheduling, and the hand-off between the simulator and the running thread.
+//! Schedules a real server's threads one at a time, passing control between them and the simulator.
 
 use std::sync::atomic::Ordering::Relaxed;
 

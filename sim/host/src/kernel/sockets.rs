@@ -1,4 +1,4 @@
-//! System calls on virtual descriptors: sockets, pipes, epoll and the random devices.
+//! Emulation of system calls on sockets, pipes, epoll instances and the random devices.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 

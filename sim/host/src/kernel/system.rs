@@ -1,5 +1,5 @@
-//! System calls that describe the machine. Every simulated machine gives the same answers, because
-//! they reach `INFO` and travel over the network from there.
+//! Emulation of the system calls that query system information. Every simulated machine gives the
+//! same answers, because they reach `INFO` and travel over the network from there.
 
 use rebound_preload::abi::{DATA_DIRECTORY, MAX_FDS};
 use rustix::io::Errno;

@@ -1,4 +1,4 @@
-//! The virtual clocks.
+//! Answers a real server's clock calls with simulated time.
 
 use core::sync::atomic::Ordering::Relaxed;
 

@@ -1,4 +1,4 @@
-//! The code that runs inside the server.
+//! The part of the preloaded library that intercepts system calls inside the server process.
 //!
 //! System calls arrive through an overridden libc function ([`exports`]) or through a seccomp trap
 //! ([`signals`]). Both paths lead to [`dispatch`].

@@ -1,4 +1,4 @@
-//! Calls to the simulator, and the creation of threads and processes that it schedules.
+//! Forwards a server's system calls to the simulator, and creates threads and child processes.
 
 use core::ffi::{c_char, c_void};
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};

@@ -1,4 +1,4 @@
-//! Frequent calls on virtual descriptors, served from shared memory if possible.
+//! A fast path that serves frequent socket calls from shared memory, without waking the simulator.
 
 use core::slice;
 use core::sync::atomic::Ordering::Relaxed;

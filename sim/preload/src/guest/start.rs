@@ -1,4 +1,4 @@
-//! The initializer, which takes control of a server and leaves any other process alone.
+//! The preloaded library's initializer, which sets up system call interception in servers only.
 
 use core::ffi::c_char;
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};

@@ -1,4 +1,4 @@
-//! A direct connection from the driver to a server, for polls and operator commands.
+//! An unproxied connection to a real server, for status polling and admin commands.
 
 use std::net::Ipv4Addr;
 

@@ -1,4 +1,4 @@
-//! Loopback connections of a live run, and the emulation of network faults on them.
+//! Loopback TCP connections to real servers, with emulated network faults.
 
 pub(super) mod admin_connection;
 pub(super) mod faults;

@@ -1,5 +1,5 @@
-//! Relay of bytes along an emulated path: delayed if it is slow, held if it is clogged, and
-//! delivered with the next retransmission if it is cut.
+//! Forwards bytes between real sockets and applies network faults: a slow link delays them, a
+//! clogged link holds them, and a cut link delivers them with the next retransmission.
 //!
 //! The real connections run over a healthy loopback, so this module emulates TCP's behaviour on a
 //! faulty path, by the same rules as the model's network.

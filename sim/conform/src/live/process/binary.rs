@@ -1,4 +1,4 @@
-//! Identification of a server binary: its version, and the model's behaviour for that version.
+//! Detects a server binary's version and selects the model of that version.
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};

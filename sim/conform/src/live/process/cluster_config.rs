@@ -1,4 +1,4 @@
-//! The initial configuration of a real cluster.
+//! Generates the `nodes.conf` files from which a real cluster starts.
 //!
 //! Each node starts from a `nodes.conf` with the state that `valkey-cli --cluster create` would
 //! have produced. No `CLUSTER MEET` is needed, and node IDs and epochs equal those of the model

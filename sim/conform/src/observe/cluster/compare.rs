@@ -1,4 +1,4 @@
-//! Statistical comparison of real cluster histories with the model's.
+//! Statistical comparison of the events in real cluster runs with those in simulated runs.
 //!
 //! Real servers make their own random choices, so no model run equals a recorded one. Instead,
 //! everything recorded must occur in some model run, and everything that occurs in all model runs

@@ -1,4 +1,4 @@
-//! Cluster histories of a live run and of the model's runs of the same scenario.
+//! Builds and compares the cluster event histories of a real run and of simulated runs.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::{Plan, StepTiming};

@@ -1,4 +1,4 @@
-//! Extraction of a cluster history from a recording's server logs and polls.
+//! Extracts a cluster's event history from the recorded logs and status polls of real servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

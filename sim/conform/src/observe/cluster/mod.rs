@@ -1,4 +1,4 @@
-//! Comparison of cluster recordings with the model.
+//! Comparison of recorded runs of real clusters with the model.
 //!
 //! Cluster nodes gossip on their own timers, so a recording is not replayed step by step. Its
 //! script runs in the model under many seeds, and the recorded behaviour must be among the results.

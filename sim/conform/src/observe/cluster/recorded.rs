@@ -1,4 +1,4 @@
-//! Comparison of cluster recordings that have any topology and script.
+//! Compares a recorded run of a real cluster, with any topology and actions, with the model.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

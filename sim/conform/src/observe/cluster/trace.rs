@@ -1,4 +1,4 @@
-//! Extraction of a cluster history from the trace of a model run.
+//! Extracts a cluster's event history from the trace of a simulated run.
 
 use std::collections::{BTreeMap, BTreeSet};
 

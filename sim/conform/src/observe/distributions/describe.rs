@@ -1,4 +1,4 @@
-//! Descriptions of metrics and of their differences.
+//! Formats metric names and the differences between real and simulated values as text.
 
 use rebound_sim::scenario::Plan;
 

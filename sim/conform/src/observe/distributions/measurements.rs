@@ -1,4 +1,4 @@
-//! The durations and counts that are measured in each run.
+//! Extracts failover phase durations and event counts from a real or simulated run.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

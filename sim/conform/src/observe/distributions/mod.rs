@@ -1,4 +1,4 @@
-//! Comparison of the distributions of durations and counts over several live runs with the model's.
+//! Compares the distributions of durations and counts between real and simulated runs.
 //!
 //! A single run can only be checked against the model's range. If a phase always lasts 640 ms on
 //! real servers and 0 to 1,000 ms in the model, each real run is plausible alone, but ten of them

@@ -1,5 +1,5 @@
-//! The range of behaviour (envelope) of a scenario's model runs over many seeds, and the test of
-//! whether a live run lies within it.
+//! Simulates a scenario under many seeds, and tests whether a run on real servers lies within the
+//! range of behaviour (envelope) that results.
 //!
 //! Real servers cannot be seeded, so a live run never equals a model run. Instead, everything that
 //! it shows must occur in some model run, and it must show everything that occurs clearly in all of

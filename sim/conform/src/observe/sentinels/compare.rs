@@ -1,4 +1,4 @@
-//! Statistical comparison of real Sentinel histories with the model's.
+//! Statistical comparison of the events in real Sentinel runs with those in simulated runs.
 
 use super::history::{SentinelHistory, SentinelMilestone};
 use crate::agreement::{ComparedAspect, difference, observation};

@@ -1,4 +1,4 @@
-//! Extraction of a Sentinel history from a recording's logs and client commands.
+//! Extracts the Sentinel event history from the recorded logs and client commands of a real run.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Comparison of Sentinel recordings with the model.
+//! Comparison of recorded runs of real Sentinels with the model.
 //!
 //! Like cluster nodes, Sentinels make their own random choices. The recorded script therefore runs
 //! in the model under many seeds, and the recorded behaviour must be among the results. Both sides

@@ -1,4 +1,4 @@
-//! Extraction of a Sentinel history from the trace of a model run or a live run.
+//! Extracts the Sentinel event history from the trace of a simulated or real run.
 
 use rebound_engine::Time;
 use rebound_sim::client::{ClientEvent, CommandOutcome};

@@ -1,4 +1,4 @@
-//! A two-sample test for few real values against many of the model's.
+//! A two-sample statistical test that compares a few real measurements with many simulated ones.
 //!
 //! It applies Fisher's exact test to the share of each sample beyond a threshold, tries every
 //! threshold in both directions, and applies Bonferroni's correction for that. Unlike

@@ -1,4 +1,4 @@
-//! Statistics that the comparators share: ranges, medians and two-sample tests.
+//! Statistics for comparing real and simulated runs: ranges, medians and two-sample tests.
 
 pub(crate) mod exceedance;
 pub(crate) mod kuiper;

@@ -1,5 +1,5 @@
-//! Selection of the client commands to keep: all that were slow, bounced or overlapped a change,
-//! and one of each kind in each interval.
+//! Selects the client commands that a compacted recording keeps: all that were slow, were
+//! redirected repeatedly or overlapped a state change, and one of each kind between changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,4 +1,4 @@
-//! Selection of the server, proxy and script lines to keep.
+//! Selects the server, proxy and script events that a compacted recording keeps.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Comparison of client commands: their redirects, final reply and waiting time.
+//! Compares recorded and replayed client commands: their redirects, final reply and latency.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;

@@ -1,4 +1,4 @@
-//! Comparison of the operator's replies and of the conditions that the script waited for.
+//! Compares a recording with its replay on admin command replies and on awaited server states.
 
 use rebound_engine::Time;
 use serde_json::Value;

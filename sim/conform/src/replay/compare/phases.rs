@@ -1,4 +1,4 @@
-//! Comparison of each server's logged milestones and of the durations of failover phases.
+//! Compares recorded and replayed failovers: each server's logged steps and the time between them.
 //!
 //! The tolerance comes from the spread of the recordings: an unhindered hand-over took 1 to 17 ms,
 //! and once 28. A phase may therefore differ by [`PHASE_TOLERANCE`], plus a tenth of its length,

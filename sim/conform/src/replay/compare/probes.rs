@@ -1,5 +1,5 @@
-//! Comparison of probe connections: each reply and its phase, the order of Pub/Sub messages, and
-//! whether the server closed the connection.
+//! Compares recorded and replayed raw clients (probes), which follow no redirects: each reply and
+//! its timing, the order of Pub/Sub messages, and whether the server closed the connection.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Playback of the recorded clients.
+//! Replays the recorded client commands against the model's servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The progress of the handshakes between the model's servers, as a proxy would see it.
+//! Tracks the progress of replication handshakes between the model's servers during a replay.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Playback of a recording's script and clients on the model's servers.
+//! Replays a recording's admin actions, faults and client commands on the model's servers.
 
 mod clients;
 mod handshakes;

@@ -1,4 +1,4 @@
-//! Comparison of the recordings of one fixed script: a manual failover from primary A to its
+//! Compares real and simulated runs of one fixed `CLUSTER FAILOVER` test: from primary A to its
 //! replica B, beside primaries C and D.
 
 pub(super) mod compare;

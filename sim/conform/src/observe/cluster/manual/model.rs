@@ -1,4 +1,4 @@
-//! Model runs of the recorded manual failover.
+//! Simulates the `CLUSTER FAILOVER` that was recorded on real servers, for comparison.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

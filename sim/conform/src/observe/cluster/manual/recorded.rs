@@ -1,4 +1,4 @@
-//! Extraction of a manual failover from a recording's logs and client commands.
+//! Extracts a manual failover's events from the recorded logs and client commands of real servers.
 
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{ClusterFailover, HashSlot};
