@@ -1,5 +1,5 @@
-//! A client's inputs, effects and context. A client does no I/O, reads no clock and owns no random
-//! generator.
+//! The input events, output actions and context of the client state machine. A client does no I/O,
+//! reads no clock and owns no random generator.
 
 use crate::event::ClientEvent;
 use rebound_engine::{RandomChooser, StreamId, StreamName, Time, hashed};

@@ -1,4 +1,4 @@
-//! The validated configuration that the clients of a group share.
+//! The validated library settings and workload that a group of simulated clients shares.
 
 use crate::policy::{
     ClusterPolicy, ErrorAction, PipelineRetry, Policy, RedirectConnection, RedirectScope,

@@ -1,4 +1,4 @@
-//! The byte encoding of trace events for the trace hash.
+//! The byte encoding of trace events for the hash that identifies a run's trace.
 //!
 //! A number is written little-endian in its own width. An enum is its variant's index in one byte,
 //! followed by its fields. A struct is its fields. The encoding is prefix-free, so different

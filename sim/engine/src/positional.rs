@@ -1,4 +1,4 @@
-//! An older format of recorded random choices, which lists each stream's values in order of use.
+//! Import of an older format of recorded random choices, which lists values in order of use.
 //!
 //! A position means nothing without the run that made the draws. So a positional schedule is
 //! converted to named choices by running it once and recording them.

@@ -1,4 +1,4 @@
-//! The dial breaker, which stops commands from dialling a node that keeps refusing connections.
+//! A circuit breaker that stops connection attempts to a node that keeps refusing them.
 
 use super::Client;
 use crate::interface::Context;

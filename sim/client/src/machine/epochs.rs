@@ -1,4 +1,4 @@
-//! The client's side of the `epoch-redirect` remedy: stale redirects are ignored.
+//! Detection of stale redirects by their epoch: the client's side of the `epoch-redirect` fix.
 //!
 //! Only servers with that remedy attach an epoch, and only for clients that declare support. The
 //! client remembers the epoch and address of the last redirect that it followed. A redirect with a

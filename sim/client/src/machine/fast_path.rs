@@ -1,5 +1,5 @@
-//! The fast path of a client with one worker, which thinks, sends a command on an idle connection,
-//! receives a successful reply and thinks again.
+//! A fast path for the common case: a client that sends one command at a time on an idle connection
+//! and receives a successful reply.
 //!
 //! Most inputs of most runs are such steps. They need none of the client's tables, so they take a
 //! fraction of the time and memory, like TCP's header prediction. The fast path applies no policy:

@@ -1,4 +1,4 @@
-//! Cache prefetching for clients that are not on the fast path.
+//! CPU cache prefetching of a simulated client's state before its next event is handled.
 
 use super::Client;
 use rebound_engine::prefetch;

@@ -1,4 +1,4 @@
-//! Client policies: a library's handling of redirects, errors, timeouts and connections, as data.
+//! Settings that describe how a client library handles redirects, errors, timeouts and connections.
 
 mod backoff;
 mod cluster;

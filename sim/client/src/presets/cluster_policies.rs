@@ -1,5 +1,5 @@
-//! The policies of the cluster presets. A parameter that the sources do not give has the value of
-//! [`neutral`].
+//! The redirect, retry and refresh settings of each modelled cluster client library. A parameter
+//! that the sources do not give has the value of [`neutral`].
 
 use super::neutral::{NO_DIAL_TIMEOUT, retries, retries_and_redirects, retry, warm};
 use super::redirecting::{self, JEDIS_BACKOFF, JEDIS_ROUND, SLOW_BACKOFF, VALKEY_GO_RETRY};

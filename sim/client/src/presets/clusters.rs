@@ -1,4 +1,4 @@
-//! Presets of cluster clients, with their citations.
+//! The catalogue of modelled cluster client libraries, with citations of their source code.
 
 use super::ClientLibraryPreset;
 use super::cluster_policies::{

@@ -1,4 +1,4 @@
-//! Presets of go-redis, in the current release and in 9.17, which Debian has.
+//! Settings that model the go-redis client, in its current release and in Debian's 9.17.
 
 use super::ClientLibraryPreset;
 use super::cluster_policies::in_cluster;

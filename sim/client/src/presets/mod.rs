@@ -1,5 +1,5 @@
-//! Named policies: those of real client libraries, read from their sources, and a few hypothetical
-//! ones. A parameter that the sources do not give has the neutral client's value.
+//! Presets: named settings that model real client libraries, read from their sources, and a few
+//! hypothetical ones. A parameter that the sources do not give has the neutral client's value.
 
 mod cluster_policies;
 mod clusters;

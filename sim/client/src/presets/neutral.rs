@@ -1,5 +1,5 @@
-//! Presets of hypothetical clients: the neutral client, `MOVED` handlers applied to `REDIRECT`, and
-//! rediscovery of the primary.
+//! Settings of hypothetical clients: a baseline (the neutral client), clients that treat `REDIRECT`
+//! like `MOVED`, and clients that rediscover the primary.
 
 use super::ClientLibraryPreset;
 use crate::policy::{

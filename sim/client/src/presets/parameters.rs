@@ -1,4 +1,4 @@
-//! The provenance of each parameter of a preset.
+//! Lists the settings of a modelled client library, with the origin of each value.
 
 use rebound_engine::Duration;
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! Presets of libraries that declare `CLIENT CAPA redirect`.
+//! Settings that model the client libraries that declare `CLIENT CAPA redirect`.
 
 use super::ClientLibraryPreset;
 use super::neutral::{NO_DIAL_TIMEOUT, retries, retries_and_redirects, retry, warm};

@@ -1,4 +1,4 @@
-//! Presets of libraries that find the primary through Sentinel.
+//! Settings that model the client libraries that find the primary through Sentinel.
 
 use super::ClientLibraryPreset;
 use super::neutral::no_capa;

@@ -1,4 +1,4 @@
-//! Presets of standalone clients without `CLIENT CAPA redirect`, in their default configuration.
+//! Default settings of standalone client libraries without `CLIENT CAPA redirect`.
 
 use super::ClientLibraryPreset;
 use super::neutral::{NO_DIAL_TIMEOUT, no_capa};

@@ -1,4 +1,4 @@
-//! The table of batches. A batch is sent as a whole: a single command, a pipeline or a transaction.
+//! A table of the command batches that a client sends: single commands, pipelines and transactions.
 
 use std::ops::Range;
 

@@ -1,4 +1,4 @@
-//! An index from command numbers, which replies carry, to batches.
+//! An index that finds the command batch for a reply, by the command number that the reply carries.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! The nodes that have redirected each command, for nodes beyond the command's own bit set.
+//! Tracks the nodes that have redirected each command, for node IDs beyond its 64-bit set.
 
 use std::collections::BTreeSet;
 

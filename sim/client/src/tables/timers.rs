@@ -1,4 +1,4 @@
-//! Worker timers and pending wake-ups.
+//! A client's timers: the times of its next commands, and the wake-ups that it has requested.
 //!
 //! A requested wake-up cannot be cancelled, so a client requests one only if it is earlier than all
 //! pending ones. These therefore form a short stack.

@@ -1,4 +1,4 @@
-//! The event loop, which runs a world through its phases in virtual time and within a budget.
+//! The event loop, which runs a simulation in virtual time until it settles or reaches a limit.
 
 mod prefetcher;
 

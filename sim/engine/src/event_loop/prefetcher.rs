@@ -1,4 +1,4 @@
-//! Cache prefetching for the upcoming events of a large simulation.
+//! CPU cache prefetching for the upcoming events of a large simulation.
 //!
 //! When events are sparse, most of the next ones are not scheduled yet, and they use the memory
 //! that their predecessor just touched. Guessing the others is enough. In a *burst* each event

@@ -1,4 +1,4 @@
-//! Sentinel's inputs, effects and context.
+//! The input events, output actions and context of the Sentinel state machine.
 
 use super::failover::FailoverMode;
 use super::reconfigure::SentinelSetting;

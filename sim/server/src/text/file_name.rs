@@ -1,4 +1,4 @@
-//! File names for the names in a scenario.
+//! Conversion of user-supplied names, such as node names, to safe and portable file names.
 
 /// The length limit in bytes, which leaves room for a suffix within the usual 255.
 const MAX_BYTES: usize = 160;

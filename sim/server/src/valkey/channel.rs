@@ -1,4 +1,4 @@
-//! Shard channels (`SSUBSCRIBE`, `SPUBLISH`).
+//! Numbering of the shard channels of `SSUBSCRIBE` and `SPUBLISH`.
 //!
 //! Channels are numbers, and shard channels have a range of their own, as they have a namespace of
 //! their own in Valkey. [`Command::Subscribe`](super::Command::Subscribe) of a shard channel is

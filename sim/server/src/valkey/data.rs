@@ -1,4 +1,4 @@
-//! A server's dataset: its keys, and the set of the run's writes that it has applied.
+//! A server's dataset: its keys and values, and the IDs of the client writes that it has applied.
 
 use std::collections::BTreeMap;
 

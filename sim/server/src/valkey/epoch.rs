@@ -1,4 +1,4 @@
-//! Redirect epochs: the number of primary changes that a node knows of.
+//! The epoch that a proposed fix adds to redirects: a count of the primary changes a node knows of.
 
 use rebound_engine::{Hashed, HashedBytes, HashedDraw};
 use std::fmt;

@@ -1,4 +1,4 @@
-//! Trace events of a server: gate verdicts, role changes, cluster events and process events.
+//! Trace events of a server: command admission, role changes, cluster events and process events.
 
 use crate::valkey::{
     Addr, CommandKind, ErrorKind, FailoverState, Gate, LinkState, MessageId, MigrationStep, NodeId,

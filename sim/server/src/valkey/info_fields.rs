@@ -1,5 +1,5 @@
-//! The `INFO` fields that do not fit into a message. The driver stores them, and replies carry an
-//! ID.
+//! Storage for the `INFO` fields that are too large for a fixed-size simulated message. The driver
+//! stores them, and replies carry an ID.
 
 use crate::valkey::NodeId;
 use rebound_engine::{hashed, memory};

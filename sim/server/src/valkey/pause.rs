@@ -1,5 +1,5 @@
-//! The pause table: the paused actions and end time for each purpose (8.0.1, networking.c:4484–4600
-//! and server.h:585).
+//! Client pauses (`CLIENT PAUSE`, failover, shutdown): the paused actions and end time for each
+//! purpose (8.0.1, networking.c:4484–4600 and server.h:585).
 
 use crate::valkey::{Flags, PauseKind, RedisRules};
 use rebound_engine::{Duration, Time};

@@ -1,4 +1,4 @@
-//! Modelled Lua scripts and functions. Their declared flags decide which gates stop them.
+//! The fixed set of modelled Lua scripts and functions, whose flags decide when they may run.
 
 use crate::valkey::{CommandKind, WriteId};
 use rebound_engine::hashed;

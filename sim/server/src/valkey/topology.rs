@@ -1,4 +1,4 @@
-//! Replies to `CLUSTER SLOTS`. They do not fit into a message, so the driver stores them by ID.
+//! Storage by ID for `CLUSTER SLOTS` replies, which do not fit into a fixed-size simulated message.
 
 use crate::valkey::{Addr, HashSlot, TopologyId};
 use rebound_engine::memory;

@@ -1,4 +1,4 @@
-//! The values of configuration keys that are neither a number nor `yes` or `no`.
+//! Types for structured `valkey.conf` values, such as `save` and `client-output-buffer-limit`.
 
 use std::borrow::Cow;
 use std::fmt;

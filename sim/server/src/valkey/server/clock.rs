@@ -1,4 +1,4 @@
-//! A process's view of time: whole seconds of the host's clock, and late timers.
+//! Simulated host clocks: timeouts that are measured in whole seconds, and timers that fire late.
 
 use rebound_engine::{Duration, Time};
 

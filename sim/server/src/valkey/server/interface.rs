@@ -1,5 +1,5 @@
-//! A server's inputs, effects and per-turn context. A server does no I/O, reads no clock and owns
-//! no random generator.
+//! The input events, output actions and context of the server state machine. A server does no I/O,
+//! reads no clock and owns no random generator.
 
 use super::{BusDirection, BusInput, ClusterBusPackets, Module, Snapshots};
 use crate::valkey::{

@@ -1,4 +1,4 @@
-//! The loading phase (`server.loading`), in which a server runs without its data.
+//! A server's handling of clients while it loads its dataset (`server.loading`).
 //!
 //! The event loop is blocked. Valkey reads from connections after every 2 MB
 //! (`processEventsWhileBlocked`, 8.0.1, networking.c:4598) and replies `-LOADING`. `serverCron`

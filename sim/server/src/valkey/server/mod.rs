@@ -1,4 +1,4 @@
-//! The server state machine: one event-loop turn at a time, with inputs in and effects out.
+//! The server state machine, which turns the inputs of each event-loop iteration into actions.
 //!
 //! A turn is the work of Valkey's main thread between two sleeps: readable connections, then due
 //! timers, then `beforeSleep`. The submodules follow Valkey's source files and functions.

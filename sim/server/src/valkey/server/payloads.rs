@@ -1,4 +1,4 @@
-//! Side tables for message payloads, and the context of an event-loop turn ([`EventLoopTurn`]).
+//! Storage for variable-size message payloads, which a server reaches through [`EventLoopTurn`].
 
 use super::{ClusterBusPackets, Effect, EventLoopTurn, RandomSource, Snapshots};
 use crate::valkey::{

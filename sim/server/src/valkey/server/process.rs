@@ -1,4 +1,4 @@
-//! `processCommand`: a command passes the gates of the node's behaviour, in their order.
+//! `processCommand`: runs the server version's checks, which may redirect or stop a command.
 
 use super::client::BlockingOperation;
 use super::loading::loading_error;

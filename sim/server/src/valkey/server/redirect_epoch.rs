@@ -1,4 +1,4 @@
-//! Maintenance of the epoch in redirects ([`Remedy::EpochRedirect`](crate::valkey::Remedy)).
+//! Updates of the failover counter in redirects ([`Remedy::EpochRedirect`](crate::valkey::Remedy)).
 //!
 //! A node increments its epoch when it demotes or promotes itself, including by an abort.
 //! Replication spreads it both ways: a replica takes the maximum of its own and the one in

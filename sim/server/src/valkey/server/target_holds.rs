@@ -1,5 +1,5 @@
-//! The remedy [`target-holds`](crate::valkey::Remedy::TargetHolds): the target of a failover
-//! postpones clients that it would redirect.
+//! The proposed fix [`target-holds`](crate::valkey::Remedy::TargetHolds): the replica that
+//! `FAILOVER` is promoting postpones clients instead of redirecting them.
 //!
 //! The old primary announces the failover with an entry in the replication stream. The failover's
 //! `PAUSE_ACTION_REPLICA` does not prevent that. Valkey checks it before GETACK (`beforeSleep`,

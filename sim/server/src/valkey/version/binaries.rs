@@ -1,4 +1,4 @@
-//! Real server binaries, in the form of a [`Behaviour`](super::Behaviour) that a run can select.
+//! Real server binaries as an alternative to a modelled version ([`Behaviour`](super::Behaviour)).
 
 use std::any::Any;
 use std::fmt::Debug;

@@ -1,4 +1,4 @@
-//! Parsing of behaviour names (`BASE[+REMEDY…]`), with error messages.
+//! Parsing of behaviour names: a server version plus optional fixes (`BASE[+REMEDY…]`).
 //!
 //! Combinations are interned, so equal ones are the same `&'static Behaviour`.
 

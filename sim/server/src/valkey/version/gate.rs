@@ -1,4 +1,4 @@
-//! The gates (checks) of `processCommand`, and their order in each version.
+//! The checks (gates) by which `processCommand` can stop a command, and each version's order.
 
 use rebound_engine::hashed;
 use strum::{EnumCount, IntoStaticStr, VariantArray};

@@ -1,4 +1,4 @@
-//! Reflection over the rules of a behaviour, so that a single rule can be swapped in from another.
+//! Access by name to the version-dependent server rules, to copy one rule between versions.
 
 use super::behaviour::Behaviour;
 

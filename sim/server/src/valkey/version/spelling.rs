@@ -1,4 +1,4 @@
-//! The ways in which people and container images write a server's version.
+//! Normalisation of server version strings, as people and container image tags write them.
 
 use super::base::BaseVersion;
 use super::behaviour::BEHAVIOURS;

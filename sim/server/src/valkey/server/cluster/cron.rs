@@ -1,5 +1,5 @@
-//! `clusterCron`, ten times a second, and `clusterBeforeSleep`, in every turn (8.0.1,
-//! cluster_legacy.c:4917 and 5107).
+//! A cluster node's periodic tasks: `clusterCron`, ten times a second, and `clusterBeforeSleep`, in
+//! every event-loop iteration (8.0.1, cluster_legacy.c:4917 and 5107).
 
 use super::node::NodeFailureFlag;
 use super::ping::PongRecipients;

@@ -1,4 +1,4 @@
-//! Compact copies of the node table's entries, for the loops that visit many of them.
+//! Compact copies of `clusterNode` entries, which speed up `clusterCron` and gossip selection.
 //!
 //! `clusterCron` visits every entry ten times a second, and each heartbeat gossips about a tenth of
 //! them. Nearly all these visits change nothing. A summary shows that in 12 bytes, so that a large

@@ -1,4 +1,4 @@
-//! The slot table: `slots` of `clusterState`, which also stands for each node's slot bitmap.
+//! A node's map from hash slots to owners (`clusterState.slots`, and each node's slot bitmap).
 
 use super::Cluster;
 use super::packet::{ClusterBusPackets, SlotBitmapId};
