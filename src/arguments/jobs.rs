@@ -1,4 +1,4 @@
-//! The `--jobs` option.
+//! The `--jobs` option, which sets the number of threads that run seeds.
 
 use clap::Args;
 

@@ -1,4 +1,4 @@
-//! Arguments that select a single run.
+//! Command-line arguments that select one run: its scenario, server version and seed.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! Seed ranges and shards: `--seeds`, `--resume` and `--shard`.
+//! Options that select seeds, and resume or split a sweep: `--seeds`, `--resume` and `--shard`.
 
 use std::path::PathBuf;
 

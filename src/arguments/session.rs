@@ -1,4 +1,4 @@
-//! Session files from `rebound serve --record`, which some commands accept in place of a scenario.
+//! Loading of client traffic recorded by `rebound serve --record`, in place of a scenario.
 
 use std::fs::File;
 use std::io::Read;

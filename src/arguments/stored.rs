@@ -1,4 +1,4 @@
-//! Support for results that were stored earlier, perhaps by another model version.
+//! Handling of saved results that another version of the model may have produced.
 
 use std::sync::Arc;
 

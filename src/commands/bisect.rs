@@ -1,4 +1,4 @@
-//! `rebound bisect`: finds the version, rule or remedy that fixes or introduces a finding.
+//! `rebound bisect`: finds the server version or change that fixes or introduces a finding.
 
 use std::path::PathBuf;
 

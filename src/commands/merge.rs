@@ -1,4 +1,4 @@
-//! `rebound merge`: combines the checkpoints of shards into one result.
+//! `rebound merge`: combines the checkpoint files of a job that `--shard` split into one result.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! The pass that chooses the shards to show of a large cluster.
+//! A preliminary run that chooses the shards of a large cluster to show in detail.
 
 use rebound_batch::Error;
 use rebound_batch::verify::RunSpec;

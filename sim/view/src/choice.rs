@@ -1,4 +1,4 @@
-//! Descriptions of a run's recorded random choices.
+//! Formats a run's recorded random choices as readable text.
 
 use rebound_engine::{ChoiceName, ChoiceValue};
 

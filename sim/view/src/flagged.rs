@@ -1,4 +1,4 @@
-//! The choice of the client that a replay or a diagram follows by default.
+//! Selects the client that a replay or a sequence diagram follows by default.
 
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;

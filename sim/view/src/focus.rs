@@ -1,4 +1,4 @@
-//! The choice of the shards that the views of a large cluster show.
+//! Selects the shards of a large cluster that replays, diagrams and timelines show in detail.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

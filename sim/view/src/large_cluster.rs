@@ -1,4 +1,4 @@
-//! The definition of a large cluster, and the traffic that its views leave out.
+//! Decides whether a cluster is too large to show in full, and which traffic to hide if so.
 
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::scenario::Plan;

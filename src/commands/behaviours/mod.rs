@@ -1,4 +1,4 @@
-//! `rebound behaviours`: lists the server versions and remedies that can be simulated.
+//! `rebound behaviours`: lists the server versions and proposed fixes that can be simulated.
 
 mod remedies;
 mod rules;

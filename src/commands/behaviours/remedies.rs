@@ -1,4 +1,4 @@
-//! The remedies in the output of `rebound behaviours`.
+//! Lists the remedies (proposed server fixes) in the output of `rebound behaviours`.
 
 use rebound_sim::valkey::{BaseVersion, Remedy};
 use schemars::JsonSchema;

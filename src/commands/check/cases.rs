@@ -1,4 +1,4 @@
-//! The CI cases of `rebound check`: one for each regression seed and expectation.
+//! Converts the results of `rebound check` to CI test cases, one per regression or expectation.
 
 use std::sync::Arc;
 

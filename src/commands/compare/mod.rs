@@ -1,4 +1,4 @@
-//! `rebound compare`: runs several behaviours, or variants of a scenario, on the same seeds.
+//! `rebound compare`: runs several server versions, or scenario variants, on the same seeds.
 
 mod overview;
 mod table;

@@ -1,4 +1,4 @@
-//! The default text of a comparison: the conclusion, then the figures that matter most.
+//! The default text output of `rebound compare`: the conclusion, then the main metrics.
 
 use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison};
 use rebound_sim::scenario::scenario_arguments;

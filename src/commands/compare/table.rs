@@ -1,4 +1,4 @@
-//! The tables of a comparison: for a terminal, in Markdown and as CSV.
+//! Renders the tables of `rebound compare` for a terminal, in Markdown and as CSV.
 
 use std::iter::{once, repeat_n};
 

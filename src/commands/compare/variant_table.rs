@@ -1,4 +1,4 @@
-//! The text of a comparison of scenarios: for a terminal, in Markdown and as CSV.
+//! Renders a comparison of scenario variants for a terminal, in Markdown and as CSV.
 
 use itertools::Itertools;
 use rebound_batch::compare::{CompareReport, VariantComparison};

@@ -1,4 +1,4 @@
-//! The events of a live run and of a simulated run, in the same format.
+//! Lists the events of a real-server run and a simulated run in one format, for comparison.
 
 use std::sync::Arc;
 

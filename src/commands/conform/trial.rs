@@ -1,4 +1,4 @@
-//! One run of real servers, compared with the model's runs of the same scenario.
+//! Runs a scenario once on real servers, and compares the result with the model's runs.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The settings that the model lacks, by their effect on a failover.
+//! A catalogue of the Valkey settings that are not simulated, by their effect on a failover.
 //!
 //! The names are those of `static_configs` (9.1.2, config.c), of `sentinelHandleConfiguration`
 //! (8.0.1, sentinel.c:1812), and of older and Redis releases. The model's own settings take

@@ -1,4 +1,4 @@
-//! The output of `CLUSTER NODES`, which `nodes.conf` also holds.
+//! Parser for the output of `CLUSTER NODES` and for `nodes.conf`.
 
 use rebound_sim::valkey::HASH_SLOTS;
 

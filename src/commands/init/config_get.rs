@@ -1,4 +1,4 @@
-//! The output of `CONFIG GET *`, in the forms that `valkey-cli` prints.
+//! Parser for the output of `CONFIG GET *`, in the forms that `valkey-cli` prints.
 
 use serde_json::{Map, Value};
 

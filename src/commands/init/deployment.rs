@@ -1,4 +1,4 @@
-//! A deployment, as the input files of `init` describe it together.
+//! Merges the input files of `rebound init` into one description of the user's deployment.
 
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{MONITORED, no_such, quoted};

@@ -1,4 +1,4 @@
-//! The syntax of `valkey.conf` and `sentinel.conf`.
+//! Parser for the directives of `valkey.conf` and `sentinel.conf`.
 
 use super::report::{SettingReport, SettingTreatment};
 

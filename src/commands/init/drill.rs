@@ -1,4 +1,4 @@
-//! The timeline of each failover drill that `init` offers, and the time that it needs.
+//! Builds the steps of each failover drill of `rebound init`, such as a crash or an upgrade.
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};

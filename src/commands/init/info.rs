@@ -1,4 +1,4 @@
-//! The output of `INFO`, from a server or a Sentinel.
+//! Parser for the output of `INFO`, from a server or a Sentinel.
 
 use super::directive::{ConfigDirective, InputLine};
 

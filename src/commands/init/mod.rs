@@ -1,4 +1,4 @@
-//! `rebound init`: writes a scenario from a deployment's configuration files and a drill.
+//! `rebound init`: generates a failover scenario from a deployment's configuration files.
 //!
 //! `input` recognises and parses each file. `deployment` collects their content, `scenario` turns
 //! that into servers and clients, and `drill` adds the steps.

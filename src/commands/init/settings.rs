@@ -1,4 +1,4 @@
-//! The settings of one server, sorted into those for the model and those for real servers.
+//! Sorts a server's imported settings into simulated ones and those only for real servers.
 
 use rebound_sim::scenario::{parse, setting_name};
 use rebound_sim::valkey::{ConfigSetting, Parameter};

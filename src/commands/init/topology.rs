@@ -1,4 +1,4 @@
-//! The nodes of the scenario: those that the inputs name, completed with assumed ones.
+//! Builds the node list for `rebound init` from its input files, and adds any missing nodes.
 
 use rebound_sim::scenario::MAX_NODES;
 use rebound_sim::valkey::HASH_SLOTS;

@@ -1,5 +1,5 @@
-//! Text and JSON formatting of story lines. A trace has millions, so they are appended to one
-//! buffer.
+//! Formats the event lines of `rebound replay` as text or JSON. A trace has millions, so they are
+//! appended to one buffer.
 
 use rebound_engine::Time;
 use rebound_view::StoryLine;

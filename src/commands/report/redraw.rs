@@ -1,4 +1,4 @@
-//! The diagram for a stored run report, obtained by repeating the run.
+//! Repeats the run of a saved report to regenerate its sequence diagram.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

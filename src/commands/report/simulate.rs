@@ -1,4 +1,4 @@
-//! The runs, sweeps, comparisons and checks that `rebound report` executes itself.
+//! Executes the run, sweep, comparison or check for `rebound report` when given scenarios.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! The CI cases of a session: one for each check, and one for the verdict.
+//! Converts the result of `rebound serve` to CI test cases: one per check, one for the verdict.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! `rebound serve`: exposes a scenario's servers to real clients on loopback, and checks the
-//! session.
+//! `rebound serve`: exposes a scenario's servers to real clients on loopback, and runs the checks
+//! on their traffic.
 
 mod cases;
 mod program;

@@ -1,4 +1,4 @@
-//! The text that `rebound serve` prints in addition to a run's.
+//! The text output of `rebound serve`, apart from the run report that it shares with `run`.
 
 use rebound_serve::{ClientReport, ServerAddresses};
 

@@ -1,4 +1,4 @@
-//! The CI cases of a sweep: one for each check, and one for the verdict.
+//! Converts the result of a sweep to CI test cases: one per check, and one for the verdict.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The test cases of a command, from which every CI format is rendered.
+//! The format-independent test results from which every CI format is rendered.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! The rules that CI results refer to: the checks, and the assertions of the commands.
+//! Rule definitions for CI output such as SARIF: one for each kind of failure that is reported.
 
 use rebound_sim::results::CheckId;
 use strum::IntoStaticStr;

@@ -1,4 +1,4 @@
-//! Command lines that pages offer for a seed.
+//! Builds the `rebound` command lines that HTML reports show for reproducing a seed.
 
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{scenario_arguments, shell_word};

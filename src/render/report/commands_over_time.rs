@@ -1,4 +1,4 @@
-//! The figure of served and failed commands over time, with the timeline's steps marked.
+//! The HTML chart of served and failed commands over time, with the scenario's steps marked.
 
 use rebound_batch::compare::{BinnedActivity, TimedStep};
 

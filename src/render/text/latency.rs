@@ -1,4 +1,4 @@
-//! Latencies and outages of each client group.
+//! Text formatting of the latencies and outages of each client group.
 
 use itertools::Itertools;
 use rebound_sim::results::{ClientGroupReport, LatencyOutageReport};

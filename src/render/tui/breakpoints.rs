@@ -1,4 +1,4 @@
-//! Breakpoints: parsing, and the search for the next record that hits one.
+//! TUI breakpoints: parsing, and the search for the next trace record that hits one.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientEvent, ClientId};

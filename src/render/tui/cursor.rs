@@ -1,4 +1,4 @@
-//! The cursor: a position between two records of the run.
+//! The TUI's cursor, which is a position between two records of the trace.
 
 /// The number of recorded records that have happened. Zero is before the first one.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

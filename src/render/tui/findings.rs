@@ -1,4 +1,4 @@
-//! The findings pane.
+//! The TUI pane that lists the violations that the checks found.
 
 use ratatui::text::Line;
 use rebound_sim::results::Finding;

@@ -1,4 +1,4 @@
-//! The node pane and the client pane.
+//! The TUI panes that show the state of the nodes and of the clients.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! An in-memory recording of a run, with random access to its records.
+//! An in-memory copy of a run's trace, which gives the TUI random access to its records.
 //!
 //! The state at a record is replayed from the nearest earlier checkpoint, so a step back is as fast
 //! as a step forward.

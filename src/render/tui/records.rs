@@ -1,4 +1,4 @@
-//! The record pane, which lists the records or story lines around the cursor.
+//! The TUI pane that lists the trace events around the cursor.
 
 use ratatui::text::Line;
 use rebound_view::StoryLine;

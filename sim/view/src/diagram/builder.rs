@@ -1,4 +1,4 @@
-//! The sink that collects a diagram's candidate rows during a run.
+//! Collects the candidate rows of a sequence diagram from the trace of a run.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Folding rules that keep a diagram short.
+//! Shortens a sequence diagram by collapsing repetitive rows.
 //!
 //! Commands that are served at once become one row. So do the middle of a redirect chain and
 //! repetitions of one arrow. Routine messages are dropped unless they are slow or never arrive.

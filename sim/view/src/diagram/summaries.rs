@@ -1,4 +1,4 @@
-//! The notes and the column that stand for the nodes outside the focus of a large cluster.
+//! Summarizes the nodes of a large cluster that a sequence diagram does not show individually.
 
 use super::NoteStyle;
 use super::builder::{DiagramBuilder, DiagramEntry, DiagramEntryContent};

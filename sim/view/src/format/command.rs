@@ -1,4 +1,4 @@
-//! Commands as they appear in a story.
+//! Formats Valkey commands as text for the readable event log.
 
 use super::{Describe, TextWriter, append, epoch, replid};
 use rebound_sim::scenario::DisplayNames;

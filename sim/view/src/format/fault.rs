@@ -1,4 +1,4 @@
-//! Descriptions of faults.
+//! Formats injected faults as readable text.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Groups of similar events in a large cluster, each of which becomes one line.
+//! Groups similar events of a large cluster, so that each group is printed as one line.
 //!
 //! An event joins a group if a node outside the [`ClusterFocus`] is its subject or its object.
 //! Faults of paths, connections between nodes and failure flags always do, because they repeat.

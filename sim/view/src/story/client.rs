@@ -1,4 +1,4 @@
-//! Story sentences for client events.
+//! Describes client trace events as English sentences.
 
 use crate::format::{self, Describe, TextWriter, append};
 use rebound_sim::client::ClientEvent;

@@ -1,4 +1,4 @@
-//! Story sentences for cluster events.
+//! Describes cluster trace events as English sentences.
 
 use crate::format;
 use rebound_sim::scenario::DisplayNames;

@@ -1,4 +1,4 @@
-//! A story that summarizes the nodes outside the focus of a large cluster.
+//! A readable event log for large clusters, which details some nodes and summarizes the rest.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Story sentences for process events: loading, shutdown, output buffers and address changes.
+//! Describes process events in English: loading, shutdown, output buffers and address changes.
 
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::valkey::{LoadedFrom, ProcessEvent};

@@ -1,4 +1,4 @@
-//! Story sentences for network, node and fault events.
+//! Describes network, node and fault trace events as English sentences.
 
 use super::{cluster, process};
 use crate::format::{self, Describe, ReplicationStatusText, RoleText, TextWriter, append};

@@ -1,4 +1,4 @@
-//! The trace sink that turns a run into story lines.
+//! The trace consumer that turns events into lines of English while a run executes.
 
 use std::sync::Arc;
 

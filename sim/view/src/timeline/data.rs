@@ -1,4 +1,4 @@
-//! The data types of a timeline.
+//! The data types of the timeline chart in a run's HTML report.
 //!
 //! They are serialized as JSON for the scripts of a page from the same build. The format is not
 //! stable.

@@ -1,4 +1,4 @@
-//! The first difference between two runs of one seed.
+//! Finds the first event at which two runs of one seed differ.
 
 use super::data::Timeline;
 use super::templates::fill_template;

@@ -1,4 +1,4 @@
-//! The lanes of a timeline.
+//! Assigns each host to a lane (a horizontal track) of the timeline chart.
 
 use super::{FindingMark, TimelineLane, TimelineLaneKind};
 use crate::focus::ClusterFocus;

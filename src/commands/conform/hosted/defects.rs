@@ -1,5 +1,5 @@
-//! `rebound conform --defects`: measures the comparison's power by injecting each defect into the
-//! model, and comparing that with the real runs of the sound model's comparison.
+//! `rebound conform --defects`: injects known bugs into the model, one at a time, and tests whether
+//! the comparison with real servers detects each.
 
 use rebound_conform::virtual_time::{DistributionComparison, MetricRow, RunSource, SequentialTest};
 use rebound_sim::valkey::InjectedDefect;

@@ -1,4 +1,4 @@
-//! The runs of one scenario on real servers and on the model.
+//! Executes one scenario on real servers and on the model, for `rebound conform` to compare.
 
 use std::ops::Range;
 

@@ -1,4 +1,4 @@
-//! The server binaries of a comparison in virtual time.
+//! The `--server` binaries that `rebound conform` runs under the simulator's virtual clock.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! The section of a comparison that plots each behaviour's difference from the first.
+//! The HTML section that plots how each compared server version differs from the first.
 
 use itertools::Itertools;
 use rebound_batch::compare::{

@@ -1,4 +1,4 @@
-//! The table of all metrics of a comparison, by behaviour.
+//! The HTML table of all metrics for each compared server version.
 
 use rebound_batch::compare::ScenarioComparison;
 

@@ -1,4 +1,4 @@
-//! The HTML page of a comparison.
+//! The HTML report of `rebound compare`.
 
 mod differences;
 mod metrics;

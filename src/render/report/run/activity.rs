@@ -1,4 +1,4 @@
-//! The commands and timeline steps of a run, over time.
+//! Collects served and failed command counts and step times for the chart in a run's report.
 
 use rebound_batch::compare::{BinnedActivity, TimedStep};
 use rebound_engine::Time;

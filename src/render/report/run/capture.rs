@@ -1,4 +1,4 @@
-//! The data of a run's page, captured while the run is executed.
+//! Executes a run and collects the data for its HTML report.
 
 use rebound_batch::CauseReport;
 use rebound_engine::Time;

@@ -1,5 +1,5 @@
-//! The side-by-side page: one scenario and seed under several behaviours, with their findings, the
-//! point of divergence, and timelines on a shared axis.
+//! The HTML page that shows one scenario and seed under several server versions, with their
+//! findings, the point of divergence, and timelines on a shared axis.
 
 use itertools::Itertools;
 use rebound_batch::verify::RunSpec;

@@ -1,4 +1,4 @@
-//! The charts of a sweep: verdicts, chains and bounces, outages, redirects by seed and time.
+//! The charts of a sweep's HTML report: verdicts, redirect chains, outages and a heat map.
 
 use itertools::Itertools;
 use rebound_sim::results::{HeatMap, HeatMapRow, HistogramBucket, SweepDetailReport, SweepReport};

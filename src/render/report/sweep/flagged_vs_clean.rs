@@ -1,4 +1,4 @@
-//! The section of a sweep's page that lists the metrics in which flagged and clean runs differ.
+//! The section of a sweep's HTML report that contrasts runs with and without findings.
 
 use rebound_batch::compare::Metric;
 use rebound_sim::results::{FlaggedCleanContrast, SweepReport};

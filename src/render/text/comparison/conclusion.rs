@@ -1,5 +1,5 @@
-//! The conclusions of a comparison: the checks that flag each behaviour, its remaining problems and
-//! its costs.
+//! Words the conclusion of `rebound compare`: the failed checks, remaining problems and costs of
+//! each server version.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
