@@ -1,4 +1,4 @@
-//! Cache prefetching for connections. It cannot change a run.
+//! CPU cache prefetching for the state of simulated connections. It cannot change a run.
 
 use std::mem::offset_of;
 

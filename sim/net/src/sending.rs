@@ -1,4 +1,4 @@
-//! The send path: coalescing of writes into segments, and the draws for each segment.
+//! The send path: coalesces writes into TCP segments, and samples their latency and loss.
 
 use crate::connection::{NagleDecision, NagleState, PipePayload, SegmentTiming, TcpState};
 use crate::network::Network;

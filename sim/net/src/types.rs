@@ -1,4 +1,4 @@
-//! The types of the network's interface.
+//! The public types of the simulated network: host and connection IDs, events and TCP settings.
 
 use std::num::NonZeroU8;
 

@@ -1,4 +1,4 @@
-//! The inputs and outputs of a run: scenario files, external clients and reports.
+//! The inputs and outputs of a run: scenario files, the interface to real clients, and reports.
 //!
 //! [`scenario`] holds the inputs, and [`results`] builds on it.
 

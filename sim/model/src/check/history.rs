@@ -1,4 +1,4 @@
-//! The read and write history that `stale-read` and `linearizability` share, and its scope.
+//! Extracts client reads and writes from the trace, for `stale-read` and `linearizability`.
 
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys};

@@ -1,4 +1,4 @@
-//! The current primaries of each shard, for the checks of primaries and redirects.
+//! Tracks the current primaries of each shard, for the checks that need them.
 
 use super::shards::{Shard, ShardMembership};
 use crate::trace::{Event, FaultKind};

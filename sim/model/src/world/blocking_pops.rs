@@ -1,4 +1,4 @@
-//! The open blocking pops of one client, and the time that each spends blocked on no node.
+//! Tracks a client's pending blocking pops, and how long each is not waiting on any server.
 
 use std::collections::{BTreeMap, BTreeSet};
 

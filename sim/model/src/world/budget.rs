@@ -1,4 +1,4 @@
-//! The default event budget, which stops a run that outpaces its load.
+//! The default limit on simulation events, which stops a run that has more than its load explains.
 
 use super::{ActiveRun, Scheduler, WorldState};
 use rebound_engine::{StopReason, Time};

@@ -1,4 +1,4 @@
-//! Simulated clients in the world: their wake-ups, and the execution of their effects.
+//! Drives the simulated clients: wakes them up, and executes the actions that they request.
 
 use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot, transmit};
 use rebound_client::{Client, ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};

@@ -1,4 +1,4 @@
-//! The counters in a run's report.
+//! Counts the commands, redirects, connections and resyncs of a run for its report.
 
 use std::collections::BTreeMap;
 

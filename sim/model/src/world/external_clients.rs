@@ -1,4 +1,4 @@
-//! External clients in the world: the connections and effects of real client programs.
+//! Connects real client programs, live or recorded, to the simulated network.
 
 use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;

@@ -1,4 +1,4 @@
-//! An orchestrator's actions: `SIGTERM`, and restarts with another version or at another address.
+//! Simulates `SIGTERM`, and restarts of a server with another version or at another address.
 
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real;

@@ -1,4 +1,4 @@
-//! The memory estimate behind `budget.max_memory`.
+//! Estimates a run's memory use, to enforce `budget.max_memory`.
 
 use super::{Scheduler, WorldState};
 use rebound_engine::{StopReason, memory};

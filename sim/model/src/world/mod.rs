@@ -1,4 +1,4 @@
-//! The simulated world: servers, clients, network, timeline and checks, assembled from a plan.
+//! The simulated world: servers, clients, network, timeline and checks, built from a scenario.
 //!
 //! Servers and clients are state machines that know neither the scheduler nor each other. This
 //! module hands them their inputs and carries out their effects.

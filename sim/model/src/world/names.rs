@@ -1,4 +1,4 @@
-//! Names that resolve to nodes: DNS, a Kubernetes Service or a load balancer.
+//! Simulated name resolution, as by DNS, a Kubernetes Service or a load balancer.
 //!
 //! Repointing a name affects only new connections.
 

@@ -1,4 +1,4 @@
-//! Simulated server processes: the scheduling of their turns, and the execution of their effects.
+//! Drives the simulated servers: schedules their event loops, and executes their output.
 //!
 //! A *turn* is one iteration of a server's event loop. It is computed at once, but keeps the
 //! process busy for a virtual duration.

@@ -1,4 +1,4 @@
-//! Cache prefetching for the upcoming events of a large world. It cannot change a run.
+//! CPU cache prefetching for the upcoming events of a large simulation. It cannot change a run.
 
 use std::mem::offset_of;
 

@@ -1,4 +1,4 @@
-//! Real server processes in the world: their turns, their sockets and their effects.
+//! Drives real server processes in the simulation: schedules them, and relays their socket I/O.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,4 +1,4 @@
-//! The recorder, which passes every trace event to the hash, the counters, the checks and the sink.
+//! Passes every trace event to the trace hash, the counters, the checks and the caller's sink.
 //!
 //! An event is hashed and counted in place. It is copied into an [`Event`] only if a sink or a
 //! check wants it. Where the caller knows the variant, inlining removes the code for all others.

@@ -1,4 +1,4 @@
-//! The runner, which turns a seed into a report and reuses one world for all seeds.
+//! Runs a scenario for one seed after another, reusing the simulation state between runs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Simulated Sentinel processes: their wake-ups, connections, faults and effects.
+//! Drives the simulated Sentinel processes: their timers, connections, faults and output.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};

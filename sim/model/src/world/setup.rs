@@ -1,4 +1,4 @@
-//! Construction of a world from a plan, and its reset between runs.
+//! Builds the simulation state from a validated scenario, and resets it between runs.
 
 use std::sync::Arc;
 

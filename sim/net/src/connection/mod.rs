@@ -1,4 +1,4 @@
-//! One connection: two ordered pipes, and the state of each end's kernel.
+//! One simulated TCP connection: an ordered pipe per direction, and each end's kernel state.
 //!
 //! A loss never removes anything from a pipe: it delays it, and with it everything behind it
 //! (head-of-line blocking). Each pipe has at most one event pending, for its head.

@@ -1,4 +1,4 @@
-//! The causes of findings, and their counts in runs and sweeps.
+//! The root causes of check violations (findings), and their counts in runs and sweeps.
 
 use std::collections::BTreeMap;
 

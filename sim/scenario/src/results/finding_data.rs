@@ -1,4 +1,4 @@
-//! The typed form of a finding, and the failover events that explain it.
+//! Structured data of a check violation: its cause, subjects and preceding failover events.
 
 use rebound_engine::Time;
 

@@ -1,4 +1,4 @@
-//! The part of a report that identifies real servers.
+//! The section of a report that identifies the real server binaries that were run.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

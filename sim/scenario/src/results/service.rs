@@ -1,4 +1,4 @@
-//! The service that a client group received: latencies, outages and errors.
+//! Latency, outage and error statistics for each client group.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The default budget, which follows from a scenario's load.
+//! Derives a run's default resource limits from the scenario's load.
 //!
 //! The estimates are upper bounds with a margin, in integers, so that they are the same on every
 //! machine. They only have to tell an ordinary run from one in which something loops.

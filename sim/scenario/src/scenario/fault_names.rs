@@ -1,5 +1,5 @@
-//! Stable names for random faults, by which schedules refer to them. A name consists of the action
-//! and its target, because an index would change whenever a fault is added.
+//! Stable names for random faults, by which files of recorded random choices refer to them. A name
+//! consists of the action and its target, because an index would change whenever a fault is added.
 
 use std::collections::BTreeMap;
 

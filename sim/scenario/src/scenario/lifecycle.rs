@@ -1,4 +1,4 @@
-//! The parts of a plan that describe an orchestrator's work: waits, upgrades and changes of address.
+//! Types for the steps of a rolling restart: readiness waits, upgrades and address changes.
 
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;

@@ -1,4 +1,4 @@
-//! The limits of live runs: the parts of a scenario that cannot run on real servers in real time.
+//! Finds the parts of a scenario that cannot run on real servers in real time.
 
 use super::plan::{
     HostSelector, NodePlan, PathFault, Paths, Plan, SentinelAction, StepTiming, TimelineAction,

@@ -1,4 +1,4 @@
-//! Scenarios: the file format, its validation, and the plan that a world is built from.
+//! Scenarios: the file format, its validation, and the resolved form that the simulator runs.
 //!
 //! [`load`] parses a file (`syntax`), converts alternative spellings (`normalize`) and reads the
 //! fields in `format`. `resolve` then looks up every name and checks every number, and returns a

@@ -1,4 +1,4 @@
-//! Conversion of the spellings that people use to the canonical ones of a scenario document.
+//! Rewrites alternative spellings of a scenario's keys and values to the canonical ones.
 //!
 //! Everything after this step, including stored copies of the document, sees only canonical keys
 //! and values, and no password.

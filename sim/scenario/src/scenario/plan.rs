@@ -1,4 +1,4 @@
-//! The plan: a validated scenario with every name resolved, from which a world is built.
+//! The plan: a validated scenario with every name resolved, which is the simulator's input.
 
 use super::check_config::CheckConfig;
 use super::check_id::CheckId;

@@ -1,4 +1,4 @@
-//! Error recovery, so that a file's mistakes are reported together.
+//! Continues validation after an error, so that all mistakes in a scenario are reported at once.
 //!
 //! Validation stops at the first mistake. Recovery removes the mistaken value from the document and
 //! validates again. It drops the errors that a removal may have caused.

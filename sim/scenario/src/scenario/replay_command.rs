@@ -1,4 +1,4 @@
-//! The command line that repeats a run.
+//! Builds the `rebound` command line that reproduces a run.
 
 use rebound_server::text::{shell_path, shell_word};
 use rebound_server::valkey::Behaviour;

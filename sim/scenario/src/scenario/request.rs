@@ -1,4 +1,4 @@
-//! Commands as the arguments of a request to a real server.
+//! Encoding of scenario commands as RESP arguments for a real server.
 
 use rebound_server::valkey::codec::{self, EncodeError};
 use rebound_server::valkey::{Addr, Command, WriteId};

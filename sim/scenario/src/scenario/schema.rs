@@ -1,4 +1,4 @@
-//! The JSON Schema of scenario files: that of the format, widened by the alternative spellings.
+//! Generates the JSON Schema of scenario files, including the accepted alternative spellings.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Fields of a scenario that have several JSON forms, such as a string or an object.
+//! Deserialization of scenario fields that have several JSON forms, such as string or object.
 //!
 //! They are deserialized by hand, because serde's untagged enums report every mistake as "did not
 //! match any variant".

@@ -1,4 +1,4 @@
-//! The versions whose rules have not been validated against real servers.
+//! Identifies the simulated server versions that have not been validated against real servers.
 
 use super::Plan;
 use rebound_server::valkey::{BaseVersion, Behaviour};

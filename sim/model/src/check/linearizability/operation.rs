@@ -1,4 +1,4 @@
-//! Operations on one key.
+//! The read and write operations on a key that make up a history for the linearizability check.
 
 use rebound_engine::Time;
 use rebound_history::single;

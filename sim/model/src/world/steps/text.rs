@@ -1,4 +1,4 @@
-//! Descriptions of timeline steps and of their problems.
+//! Text that describes a scenario's steps, and the reasons why a step did not take effect.
 
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};

@@ -1,4 +1,4 @@
-//! The distribution of each figure in flagged runs and in clean runs.
+//! Compares the distribution of each metric between runs with and without findings.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
 //! The distributions that `sweep --detail` collects: redirect chains, bounces, redirects by seed
-//! and time, and figures of flagged and clean runs.
+//! and time, and metrics of runs with and without findings.
 //!
 //! Memory is bounded, and merging is commutative and associative.
 

@@ -1,4 +1,4 @@
-//! Range checks of a scenario's single values.
+//! Validation that individual values of a scenario are within their allowed ranges.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};

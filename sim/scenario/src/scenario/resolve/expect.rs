@@ -1,4 +1,4 @@
-//! Validation of a scenario's expectations.
+//! Validation of the expected results that a scenario declares.
 
 use super::{FieldError, Result, check, names};
 use crate::scenario::check_config::CheckConfig;

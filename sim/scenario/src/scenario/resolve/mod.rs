@@ -1,4 +1,4 @@
-//! Validation of a scenario file and its conversion to a plan.
+//! Validation of a scenario file, and its conversion to the resolved form that is simulated.
 //!
 //! It stops at the first error. `recovery` finds the others.
 

@@ -1,4 +1,4 @@
-//! The target of a process or machine fault: a node or a Sentinel.
+//! Resolves the target of a process or machine fault to a node or a Sentinel.
 
 use super::Result;
 use super::names::NameTable;

@@ -1,4 +1,4 @@
-//! JSON with comments and trailing commas.
+//! Parser for JSON with comments and trailing commas.
 
 use jsonc_parser::ast::{ObjectProp, Value as JsoncValue};
 use jsonc_parser::common::Ranged;

@@ -1,4 +1,4 @@
-//! The text of a scenario as a tree with positions: JSON, JSON with comments, or YAML.
+//! Parses a scenario (JSON, JSON with comments, or YAML) into a tree with source positions.
 
 mod encoding;
 mod json;

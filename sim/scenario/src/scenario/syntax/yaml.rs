@@ -1,4 +1,4 @@
-//! YAML 1.2 with anchors and merge keys. `yes` and `no` are booleans, as in YAML 1.1.
+//! Parser for YAML 1.2 with anchors and merge keys. `yes` and `no` are booleans, as in YAML 1.1.
 
 use std::collections::{BTreeMap, BTreeSet};
 
