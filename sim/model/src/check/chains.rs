@@ -1,4 +1,4 @@
-//! Redirect chains of open commands. `bounce` judges them, and every report counts them.
+//! Tracks the redirect chain of each pending command, for the `bounce` check and for reports.
 
 use std::collections::VecDeque;
 

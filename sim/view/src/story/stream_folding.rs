@@ -1,4 +1,4 @@
-//! Folding of repeated events, which keeps a replay short. They work while the run streams by.
+//! Collapses repeated events while the run executes, to keep the output of a replay short.
 //!
 //! - A command's lines are deferred until another line is shown. If the command is served quickly
 //!   before that, it is only counted.
