@@ -52,6 +52,11 @@ impl<T> AdminConnection<T> {
         self.awaited.push_back(Some(purpose));
     }
 
+    /// Queues a command to which the server does not reply.
+    pub(super) fn send_without_reply(&mut self, words: &[&str]) {
+        self.unsent.extend(encode(words));
+    }
+
     /// Exempts the connection from `CLIENT PAUSE`, or ends that. A monitor counts as a replica
     /// (`monitorCommand`, 8.0.1, server.c:6024), so it is never paused, but cannot read keys.
     pub(super) fn set_exempt_from_pauses(&mut self, exempt: bool) {

@@ -88,6 +88,12 @@ pub(super) fn run(
     warm_up.advance(phase)?;
     warm_up.feed_streams()?;
     for (index, node) in plan.nodes.iter().enumerate() {
+        if let Some(process) = &mut warm_up.deployment.servers[index].process {
+            // A replica acknowledges its offset at once, and a primary ignores this.
+            let observer = &mut process.observer;
+            observer.send_without_reply(&["REPLCONF", "GETACK", "*"]);
+            observer.flush(&mut process.machine.files);
+        }
         if node.config.persistence != Persistence::None {
             warm_up.send(index, &["SAVE"]);
         }
