@@ -35,8 +35,7 @@ fn group(index: u64, servers: &RandomServers, draw: &mut Draw) -> Value {
     if draw.once_in(3) {
         let from = draw.between(0, 300);
         let to = from + draw.between(0, 250);
-        let arrive = json!({"from": format!("{from}ms"), "to": format!("{to}ms")});
-        group["arrive"] = arrive;
+        group["arrive"] = json!({"from": format!("{from}ms"), "to": format!("{to}ms")});
     }
     group["workload"] = workload(servers, draw);
     group
@@ -58,13 +57,12 @@ fn workload(servers: &RandomServers, draw: &mut Draw) -> Value {
         ScenarioBackend::Hosted => ((20, 100), (20, 100)),
         ScenarioBackend::Model | ScenarioBackend::RealServers => ((5, 60), (2, 60)),
     };
-    let pace = if draw.once_in(4) {
+    workload["pace"] = if draw.once_in(4) {
         let most = pipeline * draw.between(1, 3);
         json!({"open": {"every": draw.span(every.0, every.1), "max_open": most}})
     } else {
         json!({"closed": {"workers": draw.between(1, 3), "think": draw.span(think.0, think.1)}})
     };
-    workload["pace"] = pace;
     workload["mix"] = Value::Object(mix);
     let tags = draw.between(1, 12);
     workload["keys"] = json!(tags * servers.keys_per_tag);

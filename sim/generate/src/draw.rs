@@ -29,9 +29,7 @@ impl Draw {
 
     /// Returns one of the strings.
     pub fn one_of<'t>(&mut self, options: &[&'t str]) -> &'t str {
-        options[self
-            .chooser
-            .below(self.stream, "part", options.len() as u64) as usize]
+        self.entry::<&str>(options)
     }
 
     /// Returns one element of `list`.

@@ -20,12 +20,10 @@ pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value>
     if is_simulated && draw.once_in(3) {
         network["loss_ppm"] = json!(draw.entry(&[100, 5_000, 60_000]));
     }
-    let paths: Vec<Value> = (0..draw.between(0, 2))
-        .map(|_| path(servers, draw))
-        .collect();
-    network["paths"] = Value::Array(paths);
+    let paths = (0..draw.between(0, 2)).map(|_| path(servers, draw));
+    network["paths"] = paths.collect();
     if is_simulated && draw.once_in(4) {
-        let tcp = json!({
+        network["tcp"] = json!({
             "rto_min": draw.span(1, 400),
             "syn_timeout": draw.span(100, 1_500),
             "syn_retries": draw.between(0, 3),
@@ -33,7 +31,6 @@ pub(crate) fn network(servers: &RandomServers, draw: &mut Draw) -> Option<Value>
             "retries_limit": draw.span(500, 9_000),
             "mtu": draw.entry(&[1_500, 9_001]),
         });
-        network["tcp"] = tcp;
     }
     Some(network)
 }

@@ -31,12 +31,9 @@ pub fn places(scenario: &Value) -> Vec<JsonPath> {
                 Vec::new()
             }
         };
-        let inner = steps.into_iter().map(|step| {
-            let mut inner = path.clone();
-            inner.push(step);
-            inner
-        });
-        places.extend(inner);
+        for step in steps {
+            places.push([path.clone(), vec![step]].concat());
+        }
         next += 1;
     }
     // The root is not a part.

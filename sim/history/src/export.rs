@@ -42,21 +42,12 @@ pub fn to_edn(operations: &[RecordedOperation]) -> String {
         let returned = operations[*index].operation.returned;
         returned == Time::NEVER
     });
-    let boundaries = boundaries
-        .iter()
-        .map(|&OperationBoundary { at, ends, index }| {
-            (
-                at,
-                if ends {
-                    HistoryRecordType::Ok
-                } else {
-                    HistoryRecordType::Invoke
-                },
-                index,
-            )
-        });
-    let boundaries = boundaries.chain(lost.map(|index| (last, HistoryRecordType::Info, index)));
-    for (number, (at, kind, index)) in boundaries.enumerate() {
+    let records = boundaries.iter().map(|boundary| match *boundary {
+        OperationBoundary { at, ends, index } if ends => (at, HistoryRecordType::Ok, index),
+        OperationBoundary { at, index, .. } => (at, HistoryRecordType::Invoke, index),
+    });
+    let records = records.chain(lost.map(|index| (last, HistoryRecordType::Info, index)));
+    for (number, (at, kind, index)) in records.enumerate() {
         match kind {
             HistoryRecordType::Invoke => {
                 processes[index] = free.pop_first().unwrap_or(begun);
@@ -67,14 +58,7 @@ pub fn to_edn(operations: &[RecordedOperation]) -> String {
             }
             HistoryRecordType::Fail | HistoryRecordType::Info => {}
         }
-        let process = processes[index];
-        text.push_str(&format_record(
-            number,
-            at,
-            process,
-            kind,
-            &operations[index],
-        ));
+        text += &format_record(number, at, processes[index], kind, &operations[index]);
     }
     text
 }

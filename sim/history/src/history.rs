@@ -147,10 +147,9 @@ impl HistoryBuilder {
             if records[begun].function != record.function {
                 let [found, expected] =
                     [record, &records[begun]].map(|one| truncate(&one.function));
-                return Err(ParseError::new(
-                    record.line,
-                    format!("process {process} completes :{found}, but it invoked :{expected}"),
-                ));
+                let what =
+                    format!("process {process} completes :{found}, but it invoked :{expected}");
+                return Err(ParseError::new(record.line, what));
             }
             ends.insert(begun, at);
         }
@@ -254,12 +253,8 @@ impl HistoryBuilder {
             "write" | "put" => Some(KeyEffect::Write(values.id(value))),
             "append" if matches!(value, Edn::Str(_)) => Some(KeyEffect::Append(values.id(value))),
             "append" => {
-                let found = abbreviate(&value);
-                return Err(ParseError::expected(
-                    begin.line,
-                    "a string to append",
-                    &found,
-                ));
+                let (expected, found) = ("a string to append", abbreviate(&value));
+                return Err(ParseError::expected(begin.line, expected, &found));
             }
             "cas" => {
                 let [from, to] = pair(begin.line, &value, "a pair of the old and the new value")?;
@@ -326,12 +321,8 @@ impl HistoryBuilder {
         let found = truncate(&record.function);
         let object = self.history.object;
         let expected = object.functions().join(", :");
-        ParseError::new(
-            record.line,
-            format!(
-                "unsupported operation :{found}: a {} has only :{expected}",
-                object.name()
-            ),
-        )
+        let name = object.name();
+        let what = format!("unsupported operation :{found}: a {name} has only :{expected}");
+        ParseError::new(record.line, what)
     }
 }

@@ -63,11 +63,8 @@ impl History {
         let mut violations = Vec::new();
         let mut undecided = None;
         for part in partition(self.keys.len(), &self.calls) {
-            let calls: Vec<KeyedOperation> = part
-                .calls
-                .iter()
-                .map(|at| self.local_call(&part, *at))
-                .collect();
+            let local = |at: &usize| self.local_call(&part, *at);
+            let calls: Vec<KeyedOperation> = part.calls.iter().map(local).collect();
             let decided = match distinct_writes::operations(&calls, self.initial, &values) {
                 Some(operations) => distinct_writes::check(&operations, &values),
                 None => self.search(&calls, part.keys.len(), &mut values),
@@ -153,13 +150,12 @@ impl History {
             _ => names.map(abbreviate).collect(),
         };
         let written = |observed: ValueId| {
-            let mut begun = calls.iter().filter(|call| call.invoked < last.returned);
-            begun.any(|call| {
-                call.action.iter().any(|(_, effect)| match effect {
-                    KeyEffect::Write(value) | KeyEffect::Swap(_, value) => *value == observed,
-                    KeyEffect::Append(_) | KeyEffect::Increment(_) => true,
-                    KeyEffect::Read(_) => false,
-                })
+            let begun = calls.iter().filter(|call| call.invoked < last.returned);
+            let mut effects = begun.flat_map(|call| &call.action);
+            effects.any(|(_, effect)| match effect {
+                KeyEffect::Write(value) | KeyEffect::Swap(_, value) => *value == observed,
+                KeyEffect::Append(_) | KeyEffect::Increment(_) => true,
+                KeyEffect::Read(_) => false,
             })
         };
         let unwritten = last.action.iter().find_map(|(_, effect)| {
@@ -168,15 +164,10 @@ impl History {
             };
             (*observed != self.initial && !written(*observed)).then_some(*observed)
         });
-        let mut possible: Vec<String> = found
-            .possible
-            .iter()
-            .map(|held| self.describe_state(held, &names))
-            .collect();
-        possible.sort_unstable();
-        possible.dedup();
+        let describe = |held: &Vec<Edn<'static>>| self.describe_state(held, &names);
+        let possible: BTreeSet<String> = found.possible.iter().map(describe).collect();
         let more = possible.len().saturating_sub(MAX_LISTED_STATES);
-        possible.truncate(MAX_LISTED_STATES);
+        let possible = possible.into_iter().take(MAX_LISTED_STATES).collect();
         LinearizabilityViolation {
             keys: names,
             operation: self.summaries[part.calls[found.last]].clone(),

@@ -111,11 +111,8 @@ fn parse_log(text: &str, records: &mut BoundedRecordList) -> Result<(), ParseErr
         let found = text.trim_start().lines().next().unwrap_or_default();
         let expected = "a history (EDN that begins with `[` or `{`, or lines such as \
                         `3 :ok :read 1` from jepsen.log or history.txt)";
-        return Err(ParseError::expected(
-            1,
-            expected,
-            &format!("`{}`", truncate(found)),
-        ));
+        let found = format!("`{}`", truncate(found));
+        return Err(ParseError::expected(1, expected, &found));
     }
     Ok(())
 }

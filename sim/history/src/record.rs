@@ -45,8 +45,7 @@ impl HistoryRecord {
         };
         let field = |name: &'static str| map.get(&Edn::key(name));
         let named = |name: &'static str| match field(name) {
-            Some(Edn::Key(value)) => Ok(value.to_string()),
-            Some(Edn::Str(value)) => Ok(value.to_string()),
+            Some(Edn::Key(value) | Edn::Str(value)) => Ok(value.to_string()),
             Some(other) => {
                 let expected = format!("a keyword for :{name}");
                 Err(ParseError::expected(line, &expected, &abbreviate(other)))

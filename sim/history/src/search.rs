@@ -158,14 +158,12 @@ pub(crate) struct LinearizationSearch<O: SequentialSpecification> {
 impl<O: SequentialSpecification> LinearizationSearch<O> {
     pub(crate) fn new(object: O, max_steps: u32) -> LinearizationSearch<O> {
         let open = OpenOperations::default();
-        let first = object.settle(
-            &open,
-            LinearizationState {
-                holds: object.initial(),
-                done: 0,
-                spent: O::Spent::default(),
-            },
-        );
+        let initial = LinearizationState {
+            holds: object.initial(),
+            done: 0,
+            spent: O::Spent::default(),
+        };
+        let first = object.settle(&open, initial);
         LinearizationSearch {
             object,
             open,

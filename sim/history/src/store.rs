@@ -174,8 +174,8 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
         if call.returned < Time::NEVER {
             return true;
         }
-        let alike = self.indeterminate.iter_mut();
-        match alike.into_iter().find(|(kind, _)| **kind == call.action) {
+        let mut alike = self.indeterminate.iter_mut();
+        match alike.find(|(kind, _)| **kind == call.action) {
             Some((_, count)) => *count += 1,
             None => self.indeterminate.push((&call.action, 1)),
         }
@@ -255,11 +255,9 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
 
     fn is_dominated(&self, state: SearchState<Self>, others: &BTreeSet<SearchState<Self>>) -> bool {
         let with = |spent| LinearizationState { spent, ..state };
-        let alike =
+        let mut alike =
             others.range(with(UsedOperationCountsId(0))..=with(UsedOperationCountsId(u32::MAX)));
-        alike
-            .into_iter()
-            .any(|other| other.spent != state.spent && self.is_less(other.spent, state.spent))
+        alike.any(|other| other.spent != state.spent && self.is_less(other.spent, state.spent))
     }
 
     fn compact(&mut self, states: &mut [SearchState<Self>]) {

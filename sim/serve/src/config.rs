@@ -83,14 +83,11 @@ impl SessionConfig {
     /// Returns the virtual time of the first connection: late enough for replicas and Sentinels to
     /// have connected, and before the first event of the scenario.
     pub(crate) fn start_time(&self) -> Time {
-        let planned = self
-            .plan
-            .timeline
-            .iter()
-            .filter_map(|item| match item.occasion {
-                StepTiming::At(at) => Some(at + item.after),
-                StepTiming::When { .. } | StepTiming::Then(_) => None,
-            });
+        let items = self.plan.timeline.iter();
+        let planned = items.filter_map(|item| match item.occasion {
+            StepTiming::At(at) => Some(at + item.after),
+            StepTiming::When { .. } | StepTiming::Then(_) => None,
+        });
         let possible = self.plan.faults.specs.iter().map(|fault| fault.between.0);
         let first = planned
             .chain(possible)

@@ -80,10 +80,7 @@ impl WireTrafficReport {
         for exchange in &transcript.exchanges {
             let client = &mut clients[reconstruction.owner(exchange.connection).0 as usize];
             client.requests += 1;
-            if exchange
-                .answer
-                .is_some_and(|(_, reply)| reply.is_redirect())
-            {
+            if matches!(exchange.answer, Some((_, reply)) if reply.is_redirect()) {
                 client.redirects += 1;
             } else if let Some(code) = exchange.error_code() {
                 *client.error_replies.entry(code.to_owned()).or_default() += 1;
@@ -103,11 +100,8 @@ impl WireTrafficReport {
                 served[id.0 as usize].push(moment.at);
             }
         }
-        for ((client, mut times), left) in clients
-            .iter_mut()
-            .zip(served)
-            .zip(&reconstruction.departures)
-        {
+        let histories = served.into_iter().zip(&reconstruction.departures);
+        for (client, (mut times, left)) in clients.iter_mut().zip(histories) {
             times.push(left.at);
             let gaps = times
                 .windows(2)

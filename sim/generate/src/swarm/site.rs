@@ -371,11 +371,9 @@ impl InjectionSite<'_> {
     fn shutdown(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let node = self.name(self.node);
         let how = draw.one_of(&["SHUTDOWN", "SHUTDOWN NOSAVE", "SHUTDOWN NOW"]);
-        let mut steps = if draw.once_in(2) {
-            vec![commands(node, &["CONFIG REWRITE", how])]
-        } else {
-            vec![commands(node, &[how])]
-        };
+        let rewrite = draw.once_in(2).then_some("CONFIG REWRITE");
+        let run: Vec<&str> = rewrite.into_iter().chain([how]).collect();
+        let mut steps = vec![commands(node, &run)];
         if !draw.once_in(4) {
             steps.push(
                 InjectedAction::new(json!({"restart": {"node": node}})).after(long_duration(draw)),

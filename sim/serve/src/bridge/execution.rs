@@ -146,10 +146,8 @@ impl<O: ClientFrontend> Module for RealClientBridge<'_, O> {
         if self.transcript.exchange(id).kind == CommandKind::Exec {
             self.prepared.entry(id).or_default().queued = node.queued();
         }
-        let (first, changes) = (
-            self.transcript.store.next_write(),
-            self.transcript.store.changes,
-        );
+        let first = self.transcript.store.next_write();
+        let changes = self.transcript.store.changes;
         let (outcome, mode) = self.execute(id, ServerIdentity::of(node), |call, spec| {
             call.on_node(spec, node)
         });
@@ -168,10 +166,8 @@ impl<O: ClientFrontend> Module for RealClientBridge<'_, O> {
         {
             node.repeated(repeat.known_as, store.changes > changes);
         }
-        let subject = self
-            .context_of(id, ServerIdentity::of(node))
-            .0
-            .subject(node);
+        let (mut call, _) = self.context_of(id, ServerIdentity::of(node));
+        let subject = call.subject(node);
         let exchange = &mut self.transcript.exchanges[id.0 as usize];
         (exchange.writes, exchange.subject) = (writes, subject);
         outcome

@@ -270,11 +270,8 @@ impl<'a, O: ClientFrontend> RealClientBridge<'a, O> {
     ) {
         let transcript = &mut self.transcript;
         if transcript.connection(conn).server_kind == ServerKind::Node {
-            for channel in one
-                .channels
-                .iter()
-                .filter(|it| !other.channels.contains(*it))
-            {
+            let channels = one.channels.iter();
+            for channel in channels.filter(|it| !other.channels.contains(*it)) {
                 let what = what(transcript.store.channel(channel));
                 transcript
                     .subscriptions
@@ -305,10 +302,8 @@ impl<O: ClientFrontend> ExternalClients for RealClientBridge<'_, O> {
             } => drop(self.request(conn, args, effects)),
             ClientAction::Garble { on: conn, error } => {
                 if let Some(call) = self.request(conn, Vec::new(), effects) {
-                    self.prepare(
-                        call,
-                        RespFrame::Error(format!("ERR Protocol error: {error}")),
-                    );
+                    let text = format!("ERR Protocol error: {error}");
+                    self.prepare(call, RespFrame::Error(text));
                 }
             }
             ClientAction::Close { on: conn } => {

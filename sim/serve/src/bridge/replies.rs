@@ -123,11 +123,8 @@ impl<O: ClientFrontend> RealClientBridge<'_, O> {
             (None, Reply::Int(number)) => RespFrame::number(number),
             (None, Reply::Error(error)) => {
                 // The model's errors for subscribers do not name the command.
-                let name = self
-                    .transcript
-                    .exchange(call)
-                    .spec
-                    .map_or("", |spec| spec.name);
+                let spec = self.transcript.exchange(call).spec;
+                let name = spec.map_or("", |spec| spec.name);
                 RespFrame::Error(error.text()[1..].replace("this command", &format!("'{name}'")))
             }
             (None, Reply::Redirect(redirect)) => {

@@ -80,15 +80,13 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             (false, Some(_), 0) => "loading",
             (false, ..) => "online",
         };
+        let role = member.replica_of.map_or("master", |_| "replica");
         RespFrame::Map(vec![
             ("id", RespFrame::text(cluster_id(member.node))),
             ("port", RespFrame::number(call.config.port(member.endpoint))),
             ("ip", RespFrame::text(HOST)),
             ("endpoint", RespFrame::text(HOST)),
-            (
-                "role",
-                RespFrame::text(member.replica_of.map_or("master", |_| "replica")),
-            ),
+            ("role", RespFrame::text(role)),
             ("replication-offset", RespFrame::number(member.offset)),
             ("health", RespFrame::text(health)),
         ])
@@ -156,16 +154,14 @@ pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
         owned.map(|slots| u64::from(slots.count())).sum()
     };
     let own = members().find(|member| member.node == myself);
+    let owners = members().filter(|member| !member.slots.is_empty());
     let figures = [
         ("slots_assigned", slots(|_| true)),
         ("slots_ok", slots(|owner| !owner.suspected && !owner.failed)),
         ("slots_pfail", slots(|owner| owner.suspected)),
         ("slots_fail", slots(|owner| owner.failed)),
         ("known_nodes", members().count() as u64),
-        (
-            "size",
-            members().filter(|member| !member.slots.is_empty()).count() as u64,
-        ),
+        ("size", owners.count() as u64),
         ("current_epoch", survey.epoch),
         ("my_epoch", own.map_or(0, |own| own.epoch)),
     ];

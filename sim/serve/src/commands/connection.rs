@@ -137,11 +137,9 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
     }
     call.client.mode.protocol = protocol;
     let is_valkey = call.server.behaviour.base >= BaseVersion::V8_0_0Rc1;
+    let server = if is_valkey { "valkey" } else { "redis" };
     let mut fields = vec![
-        (
-            "server",
-            RespFrame::text(if is_valkey { "valkey" } else { "redis" }),
-        ),
+        ("server", RespFrame::text(server)),
         ("version", RespFrame::text(call.version())),
         ("proto", RespFrame::Integer(protocol as i64)),
         ("id", id(call)?),
@@ -170,13 +168,11 @@ pub(super) fn ping(call: &mut CommandCall) -> HandlerResult {
     }
     let echo = call.args.get(1).cloned().map(RespFrame::Bulk);
     let mode = &call.client.mode;
-    Ok(
-        if mode.is_subscriber() && mode.protocol == Protocol::Resp2 {
-            RespFrame::array([RespFrame::text("pong"), echo.unwrap_or(RespFrame::text(""))])
-        } else {
-            echo.unwrap_or(RespFrame::Status("PONG"))
-        },
-    )
+    if mode.is_subscriber() && mode.protocol == Protocol::Resp2 {
+        let echo = echo.unwrap_or(RespFrame::text(""));
+        return Ok(RespFrame::array([RespFrame::text("pong"), echo]));
+    }
+    Ok(echo.unwrap_or(RespFrame::Status("PONG")))
 }
 
 pub(super) fn echo(call: &mut CommandCall, _: &mut Node) -> HandlerResult {

@@ -83,16 +83,11 @@ pub(super) fn info(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (survey, (id, _)) = (node.replication(), node.connection());
     let port = call.config.port(AddressBook::of(id));
     let in_cluster = u8::from(call.config.plan.cluster.is_some());
+    let (clients, loading) = (survey.clients, u8::from(survey.loading));
     Ok(call.sections(&[
         call.server_section(&run_id(id, survey.run_id), port),
-        (
-            "Clients",
-            vec![format!("connected_clients:{}", survey.clients)],
-        ),
-        (
-            "Persistence",
-            vec![format!("loading:{}", u8::from(survey.loading))],
-        ),
+        ("Clients", vec![format!("connected_clients:{clients}")]),
+        ("Persistence", vec![format!("loading:{loading}")]),
         ("Replication", replication(call, node, &survey)),
         ("Cluster", vec![format!("cluster_enabled:{in_cluster}")]),
     ]))
@@ -107,29 +102,22 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
     let (server, config, link) = (node.server(), node.config(), survey.belief.link);
     let mut lines = Vec::new();
     if let Some(primary) = server.primary() {
-        let is_up = link == LinkState::Up;
+        let (is_up, syncing) = (link == LinkState::Up, u8::from(link == LinkState::Sync));
         lines.extend([
             "role:slave".to_owned(),
             format!("master_host:{HOST}"),
             format!("master_port:{}", call.config.port(primary)),
             format!("master_link_status:{}", if is_up { "up" } else { "down" }),
-            format!(
-                "master_sync_in_progress:{}",
-                u8::from(link == LinkState::Sync)
-            ),
+            format!("master_sync_in_progress:{syncing}"),
             format!("slave_repl_offset:{}", server.offset()),
         ]);
         if !is_up {
-            lines.push(format!(
-                "master_link_down_since_seconds:{}",
-                survey.link_down_seconds
-            ));
+            let seconds = survey.link_down_seconds;
+            lines.push(format!("master_link_down_since_seconds:{seconds}"));
         }
         lines.push(format!("slave_priority:{}", config.replica_priority));
-        lines.push(format!(
-            "slave_read_only:{}",
-            u8::from(config.replica_read_only)
-        ));
+        let read_only = u8::from(config.replica_read_only);
+        lines.push(format!("slave_read_only:{read_only}"));
     } else {
         lines.push("role:master".to_owned());
     }
@@ -147,23 +135,19 @@ fn replication(call: &CommandCall, node: &Node, survey: &ReplicationInfo) -> Vec
         ));
     }
     let (first, second) = server.replids();
+    let second = second.map_or(0, ReplId::word);
     lines.extend([
         format!("master_failover_state:{}", survey.belief.failover.name()),
         format!("master_replid:{}", long_id(first.word().into())),
-        format!(
-            "master_replid2:{}",
-            long_id(second.map_or(0, ReplId::word).into())
-        ),
+        format!("master_replid2:{}", long_id(second.into())),
         format!("master_repl_offset:{}", server.offset()),
     ]);
     lines
 }
 
 pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (survey, offset) = (
-        node.replication(),
-        RespFrame::number(node.server().offset()),
-    );
+    let survey = node.replication();
+    let offset = RespFrame::number(node.server().offset());
     let Some(primary) = node.server().primary() else {
         let online = survey.replicas.iter().filter(|replica| replica.online);
         let replicas = online.map(|replica| {

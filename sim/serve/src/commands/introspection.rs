@@ -87,23 +87,15 @@ fn key_spec(keys: KeySpec, flags: Flags) -> Option<RespFrame> {
     };
     let (index, find) = match keys {
         KeySpec::None => return None,
-        KeySpec::Counted => (
-            2,
-            part(
-                "keynum",
-                &[("keynumidx", 0), ("firstkey", 1), ("keystep", 1)],
-            ),
-        ),
+        KeySpec::Counted => {
+            let fields = [("keynumidx", 0), ("firstkey", 1), ("keystep", 1)];
+            (2, part("keynum", &fields))
+        }
         KeySpec::One | KeySpec::Two | KeySpec::All | KeySpec::ButLast | KeySpec::Pairs => {
             let [first, last, step] = keys.range();
             let last = if last < 0 { last } else { last - first };
-            (
-                first,
-                part(
-                    "range",
-                    &[("lastkey", last), ("keystep", step), ("limit", 0)],
-                ),
-            )
+            let fields = [("lastkey", last), ("keystep", step), ("limit", 0)];
+            (first, part("range", &fields))
         }
     };
     let access = if flags.any(Flags::READ) { "RO" } else { "RW" };
@@ -118,13 +110,8 @@ fn key_spec(keys: KeySpec, flags: Flags) -> Option<RespFrame> {
 pub(super) fn docs(call: &mut CommandCall) -> HandlerResult {
     let documented = asked(call).into_iter().flatten().map(|name| {
         let summary = RespFrame::text(format!("See https://valkey.io/commands/{name}"));
-        (
-            name,
-            RespFrame::Map(vec![
-                ("summary", summary),
-                ("group", RespFrame::text("generic")),
-            ]),
-        )
+        let fields = vec![("summary", summary), ("group", RespFrame::text("generic"))];
+        (name, RespFrame::Map(fields))
     });
     Ok(RespFrame::Map(documented.collect()))
 }

@@ -97,12 +97,8 @@ pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 pub(super) fn persist(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let entry = call.get(node, &call.args[1]);
-    set_expiry(
-        call,
-        node,
-        entry.filter(|entry| entry.expires.is_some()),
-        None,
-    )
+    let volatile = entry.filter(|entry| entry.expires.is_some());
+    set_expiry(call, node, volatile, None)
 }
 
 fn set_expiry(
@@ -161,10 +157,8 @@ pub(super) fn scan(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             _ => return Err(ErrorKind::Syntax.into()),
         }
     }
-    Ok(RespFrame::array([
-        RespFrame::text(0),
-        matching(call, node, pattern, of_type),
-    ]))
+    let keys = matching(call, node, pattern, of_type);
+    Ok(RespFrame::array([RespFrame::text(0), keys]))
 }
 
 pub(super) fn dbsize(call: &mut CommandCall, node: &mut Node) -> HandlerResult {

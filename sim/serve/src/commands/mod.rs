@@ -76,13 +76,10 @@ pub(crate) struct ServerIdentity {
 
 impl ServerIdentity {
     pub(crate) fn of(node: &Node) -> ServerIdentity {
+        let primary = node.server().primary();
         ServerIdentity {
             behaviour: node.behaviour(),
-            role: Some(
-                node.server()
-                    .primary()
-                    .map_or(Role::Primary, |_| Role::Replica),
-            ),
+            role: Some(primary.map_or(Role::Primary, |_| Role::Replica)),
             requirepass: node.config().requirepass,
         }
     }

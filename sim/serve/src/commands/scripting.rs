@@ -22,12 +22,8 @@ impl ClientDataStore {
 }
 
 fn declared_kind(source: &Arg) -> CommandKind {
-    match source
-        .quoted()
-        .lines()
-        .next()
-        .filter(|line| line.starts_with("#!"))
-    {
+    let source = source.quoted();
+    match source.lines().next().filter(|line| line.starts_with("#!")) {
         Some(line) if line.contains("no-writes") => CommandKind::EvalNoWrites,
         Some(_) => CommandKind::EvalShebang,
         None => CommandKind::Eval,

@@ -107,21 +107,15 @@ fn describe(call: &CommandCall, survey: &SentinelInfo, entry: &InstanceInfo) -> 
     } else if let InstanceId::Node(_) = entry.who {
         let (follows, down_ms) = (entry.follows, i32::from(entry.link_down_seconds) * 1_000);
         let is_up = follows.is_some() && down_ms == 0;
+        let status = if is_up { "ok" } else { "err" };
+        let host = follows.map_or("?".to_owned(), |_| HOST.to_string());
+        let port = follows.map_or(0, |at| session.port(at));
         fields.extend([
             ("role-reported", role),
             ("master-link-down-time", down_ms.to_string()),
-            (
-                "master-link-status",
-                if is_up { "ok" } else { "err" }.to_owned(),
-            ),
-            (
-                "master-host",
-                follows.map_or("?".to_owned(), |_| HOST.to_string()),
-            ),
-            (
-                "master-port",
-                follows.map_or(0, |at| session.port(at)).to_string(),
-            ),
+            ("master-link-status", status.to_owned()),
+            ("master-host", host),
+            ("master-port", port.to_string()),
             ("slave-priority", entry.priority.to_string()),
             ("slave-repl-offset", entry.offset.to_string()),
         ]);

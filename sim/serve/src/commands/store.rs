@@ -192,10 +192,8 @@ impl CommandCall<'_> {
         // The model need not track an expiry beyond the end of the run.
         let last = self.config.plan.limits.deadline.nanos() / 1_000_000;
         let expires = entry.expires.map(|at| at.abs_diff(self.config.unix_ms));
-        node.write(ReplOp::Set(
-            number,
-            self.store.add_write(number, Some(entry)),
-        ));
+        let write = self.store.add_write(number, Some(entry));
+        node.write(ReplOp::Set(number, write));
         if let Some(at) = expires.filter(|at| *at <= last) {
             node.write(ReplOp::ExpireAt(number, at as u32));
         }

@@ -88,10 +88,8 @@ fn set_generic(
         let object = ValueObject::String(value.clone());
         call.put(node, key, KeyEntry { object, expires })?;
     }
-    Ok(old.map_or(
-        if sets { RespFrame::OK } else { RespFrame::Null },
-        RespFrame::from,
-    ))
+    let status = if sets { RespFrame::OK } else { RespFrame::Null };
+    Ok(old.map_or(status, RespFrame::from))
 }
 
 pub(super) fn set(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -165,11 +163,8 @@ pub(super) fn incrby(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 /// `DECR` and `DECRBY`
 pub(super) fn decrby(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let step = call.args.get(2).map_or(Ok(1), integer)?.checked_neg();
-    add(
-        call,
-        node,
-        step.ok_or_else(|| CommandError::err("decrement would overflow"))?,
-    )
+    let step = step.ok_or_else(|| CommandError::err("decrement would overflow"))?;
+    add(call, node, step)
 }
 
 /// `incrDecrCommand`

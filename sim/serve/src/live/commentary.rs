@@ -95,17 +95,12 @@ impl ClientErrorPrinter {
             Some((_, more)) => *more,
         };
         self.topics.insert(topic, (moment.at, 0));
-        let (server, said) = (
-            config.name(connection.client.address),
-            exchange.request_summary(),
-        );
+        let server = config.name(connection.client.address);
+        let said = exchange.request_summary();
         let mut words = match (reply, code) {
             (Reply::Redirect(redirect), _) => {
-                let to = config.name(redirect.to);
-                format!(
-                    "is redirected from {server} to {to} (-{}): {said}",
-                    redirect.kind
-                )
+                let (to, kind) = (config.name(redirect.to), &redirect.kind);
+                format!("is redirected from {server} to {to} (-{kind}): {said}")
             }
             (_, Some(code)) => format!("gets -{code} from {server}: {said}"),
             (_, None) => format!("is served by {server} for the first time: {said}"),

@@ -172,11 +172,8 @@ impl LiveServer {
             started: (Instant::now(), start_time),
             progress: PacingState::default(),
         };
-        let bridge = RealClientBridge::run(
-            &config,
-            live,
-            &mut ServerEventPrinter::new(&config, &line_sink, start_time),
-        );
+        let mut printer = ServerEventPrinter::new(&config, &line_sink, start_time);
+        let bridge = RealClientBridge::run(&config, live, &mut printer);
         let (digest, mut live) = (bridge.digest(), bridge.frontend);
         live.sockets.flush();
         live.progress.failure.map_or(Ok(()), Err)?;

@@ -96,10 +96,8 @@ impl LiveFrontend<'_> {
             progress.lingering.insert((due, conn));
         }
         let reached = clock.min(until);
-        while let Some(&(_, conn)) = progress
-            .lingering
-            .first()
-            .filter(|(due, _)| *due <= reached)
+        while let Some(&(due, conn)) = progress.lingering.first()
+            && due <= reached
         {
             progress.lingering.pop_first();
             self.sockets.close(conn);
@@ -139,12 +137,8 @@ impl ClientFrontend for LiveFrontend<'_> {
             }
             let clock = self.clock();
             self.progress.late = self.progress.late.max(clock.since(until));
-            if clock >= until
-                && self
-                    .progress
-                    .last_poll
-                    .is_none_or(|at| at.elapsed() < MAX_CATCH_UP)
-            {
+            let last_poll = self.progress.last_poll;
+            if clock >= until && last_poll.is_none_or(|at| at.elapsed() < MAX_CATCH_UP) {
                 return None;
             }
             if let Err(error) = self.poll(until, status) {
@@ -185,11 +179,9 @@ impl ClientFrontend for LiveFrontend<'_> {
         if connection.unanswered.is_empty() {
             self.progress.waiting.remove(&exchange.connection);
         }
+        let commentary = &mut self.progress.commentary;
         if let Some(tell) = self.line_sink.get()
-            && let Some(line) = self
-                .progress
-                .commentary
-                .line(self.config, connection, exchange)
+            && let Some(line) = commentary.line(self.config, connection, exchange)
         {
             tell(line);
         }

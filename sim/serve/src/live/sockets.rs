@@ -162,13 +162,8 @@ impl SocketTable {
             };
             let token = Token(self.listeners.len() + self.opened as usize);
             let both = Interest::READABLE | Interest::WRITABLE;
-            if self.peers.len() >= self.most
-                || self
-                    .poll
-                    .registry()
-                    .register(&mut stream, token, both)
-                    .is_err()
-            {
+            let (is_full, registry) = (self.peers.len() >= self.most, self.poll.registry());
+            if is_full || registry.register(&mut stream, token, both).is_err() {
                 self.turned_away += 1;
                 let _ = stream.write(format!("{}\r\n", MaxClients.text()).as_bytes());
                 continue;

@@ -51,20 +51,16 @@ pub(super) enum RequestAttemptOutcome {
 impl RequestAttemptOutcome {
     /// Classifies a reply. An error that would occur without a failover too counts as served.
     fn of(reply: Reply) -> RequestAttemptOutcome {
-        use ErrorKind::{
-            Arity, CrossSlot, ExecAbort, MultiInTransaction, NotInTransaction, SubscriberContext,
-            SubscriberContextUnsharded, UnknownCommand, WatchInTransaction,
-        };
         const USAGE_ERRORS: [ErrorKind; 9] = [
-            Arity,
-            CrossSlot,
-            ExecAbort,
-            MultiInTransaction,
-            NotInTransaction,
-            SubscriberContext,
-            SubscriberContextUnsharded,
-            UnknownCommand,
-            WatchInTransaction,
+            ErrorKind::Arity,
+            ErrorKind::CrossSlot,
+            ErrorKind::ExecAbort,
+            ErrorKind::MultiInTransaction,
+            ErrorKind::NotInTransaction,
+            ErrorKind::SubscriberContext,
+            ErrorKind::SubscriberContextUnsharded,
+            ErrorKind::UnknownCommand,
+            ErrorKind::WatchInTransaction,
         ];
         if let Reply::Redirect(redirect) = reply {
             RequestAttemptOutcome::Redirected(redirect)
@@ -88,11 +84,8 @@ pub(super) fn attempts(transcript: &SessionTranscript) -> Vec<RequestAttempt<'_>
         if let Some(calls) = transactions.get_mut(&conn) {
             calls.push(call);
             if matches!(exchange.kind, Exec | Discard | Reset) {
-                attempts.extend(
-                    transactions
-                        .remove(&conn)
-                        .map(|calls| attempt(transcript, calls, Exec)),
-                );
+                let finished = transactions.remove(&conn);
+                attempts.extend(finished.map(|calls| attempt(transcript, calls, Exec)));
             }
         } else if exchange.kind == Multi && exchange.error_code().is_none() {
             transactions.insert(conn, vec![call]);
@@ -100,11 +93,8 @@ pub(super) fn attempts(transcript: &SessionTranscript) -> Vec<RequestAttempt<'_>
             attempts.push(attempt(transcript, vec![call], exchange.kind));
         }
     }
-    attempts.extend(
-        transactions
-            .into_values()
-            .map(|calls| attempt(transcript, calls, Exec)),
-    );
+    let unfinished = transactions.into_values();
+    attempts.extend(unfinished.map(|calls| attempt(transcript, calls, Exec)));
     for &(moment, _, what) in &transcript.subscriptions {
         if let SubscriptionEvent::Joined(channel, call) = what {
             attempts.push(RequestAttempt {

@@ -79,10 +79,7 @@ fn connection_names(
         }
         conn
     };
-    for pair in commands
-        .iter()
-        .flat_map(|command| command.attempts.windows(2))
-    {
+    for pair in commands.iter().flat_map(|it| it.attempts.windows(2)) {
         let [one, other] = [0, 1].map(|n| root(&mut parents, pair[n].connection as usize));
         parents[one.max(other)] = one.min(other);
     }

@@ -74,25 +74,15 @@ impl KeyOperations {
             .iter()
             .filter(|it| it.exchange.kind != CommandKind::Get);
         let (mut numbers, mut values) = (BTreeMap::new(), BTreeMap::new());
-        for (number, it) in (0..).map(WriteId).zip(writing) {
+        for (first, it) in (0..).map(WriteId).zip(writing) {
             history.stored.push(it.write);
-            numbers.insert(
-                it.call,
-                WriteRange {
-                    first: number,
-                    count: 1,
-                },
-            );
-            values.extend(it.write.map(|write| {
-                let counted = transcript
-                    .store
-                    .counter_value(write)
-                    .filter(|_| it.exchange.kind == CommandKind::Incr);
-                (
-                    write,
-                    counted.map_or(StoredValue::Text(number), StoredValue::Number),
-                )
-            }));
+            numbers.insert(it.call, WriteRange { first, count: 1 });
+            if let Some(write) = it.write {
+                let counted = transcript.store.counter_value(write);
+                let counted = counted.filter(|_| it.exchange.kind == CommandKind::Incr);
+                let value = counted.map_or(StoredValue::Text(first), StoredValue::Number);
+                values.insert(write, value);
+            }
         }
         let mut keys = BTreeMap::new();
         for it in simple {
@@ -138,9 +128,7 @@ fn excluded_keys(transcript: &SessionTranscript, simple: &[SimpleKeyCommand]) ->
         own.map(|it| it.key).collect::<BTreeSet<u32>>()
     });
     let known: BTreeSet<WriteId> = simple.iter().filter_map(|it| it.write).collect();
-    let others = transcript
-        .store
-        .writes()
-        .filter(|(write, _)| !known.contains(write));
+    let writes = transcript.store.writes();
+    let others = writes.filter(|(write, _)| !known.contains(write));
     others.map(|(_, key)| key).chain(&set & &counted).collect()
 }

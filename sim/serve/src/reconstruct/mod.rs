@@ -64,18 +64,13 @@ impl ReconstructedCommands {
             let left = &mut departures[owner.0 as usize].at;
             *left = closed.at.max(*left);
         }
-        let said = transcript
-            .exchanges
-            .iter()
-            .filter(|it| it.kind == CommandKind::ReadOnly);
+        let exchanges = transcript.exchanges.iter();
+        let said = exchanges.filter(|it| it.kind == CommandKind::ReadOnly);
         let readers: BTreeSet<ClientId> = said.map(|it| owners[it.connection as usize]).collect();
-        let guests = (0..)
-            .map(ClientId)
-            .zip(names)
-            .map(|(id, name)| ExternalClient {
-                name,
-                readonly: readers.contains(&id),
-            });
+        let guests = (0..).zip(names).map(|(id, name)| ExternalClient {
+            name,
+            readonly: readers.contains(&ClientId(id)),
+        });
         let mut known = ReconstructedCommands {
             guests: guests.collect(),
             history: KeyOperations::of(transcript, &commands),
@@ -114,12 +109,9 @@ impl ReconstructedCommands {
 
     /// Returns the events of the moment with this number.
     pub(crate) fn events(&self, number: u64) -> impl Iterator<Item = (ClientId, ClientEvent)> {
-        let first = self
-            .events
-            .partition_point(|(moment, ..)| moment.number < number);
-        let own = self.events[first..]
-            .iter()
-            .take_while(move |(moment, ..)| moment.number == number);
+        let first = self.events.partition_point(|(at, ..)| at.number < number);
+        let later = self.events[first..].iter();
+        let own = later.take_while(move |(at, ..)| at.number == number);
         own.map(|(_, client, event)| (*client, *event))
     }
 

@@ -80,11 +80,8 @@ impl RequestReader {
     /// Returns the bytes before `end`, once `end` and `more` further bytes have arrived.
     fn line(&self, (end, more): (u8, usize), what: &str) -> Result<Option<&[u8]>, String> {
         let rest = &self.buffer[self.read..];
-        match rest
-            .iter()
-            .take(MAX_LINE_BYTES)
-            .position(|byte| *byte == end)
-        {
+        let mut searched = rest.iter().take(MAX_LINE_BYTES);
+        match searched.position(|byte| *byte == end) {
             Some(length) => Ok((length + more < rest.len()).then(|| &rest[..length])),
             None if rest.len() >= MAX_LINE_BYTES => Err(format!("too big {what}")),
             None => Ok(None),
@@ -115,10 +112,8 @@ impl RequestReader {
         };
         self.check_crlf(line.len())?;
         let length = integer(length).filter(|length| (0..=MAX_BULK_BYTES).contains(length));
-        let (start, length) = (
-            line.len() + 2,
-            length.ok_or("invalid bulk length")? as usize,
-        );
+        let length = length.ok_or("invalid bulk length")? as usize;
+        let start = line.len() + 2;
         let Some(bytes) = self.buffer[self.read + start..].get(..length + 2) else {
             return Ok(None);
         };

@@ -61,23 +61,14 @@ impl SessionFile {
             return Err(wrong("schema", &self.schema, SessionFile::SCHEMA));
         }
         let plan = scenario::parse(&self.scenario.to_string(), path);
-        let mut plan = plan.map_err(|error| {
+        let mut plan = plan.map_err(|mut error: ScenarioError| {
             // The position refers to the re-serialised scenario, which the user cannot see.
-            let (file, position) = ("scenario".to_owned(), None);
-            ScenarioError {
-                file,
-                position,
-                ..error
-            }
-            .to_string()
+            (error.file, error.position) = ("scenario".to_owned(), None);
+            error.to_string()
         })?;
-        plan.hash = u128::from_str_radix(&self.scenario_hash, 16).map_err(|_| {
-            wrong(
-                "scenario_hash",
-                &self.scenario_hash,
-                "32 hexadecimal digits",
-            )
-        })?;
+        let hash = &self.scenario_hash;
+        plan.hash = u128::from_str_radix(hash, 16)
+            .map_err(|_| wrong("scenario_hash", hash, "32 hexadecimal digits"))?;
         let seed = (self.seed.parse()).map_err(|_| wrong("seed", &self.seed, "a number"))?;
         let behaviour = behaviour_named(&self.behaviour)?;
         let mut config =
@@ -87,11 +78,8 @@ impl SessionFile {
             return Err(format!("there are {found} ports: expected {listeners}"));
         }
         if !(0..1 << 53).contains(&self.unix_ms) {
-            return Err(wrong(
-                "unix_ms",
-                &self.unix_ms.to_string(),
-                "a time since 1970",
-            ));
+            let found = self.unix_ms.to_string();
+            return Err(wrong("unix_ms", &found, "a time since 1970"));
         }
         (config.ports, config.unix_ms) = (self.ports, self.unix_ms);
         step::check(&self.steps, listeners)?;

@@ -42,10 +42,8 @@ impl Sentinel {
 
     /// Returns the number of Sentinels that consider the primary down, assuming that this one does.
     pub(super) fn count_down_reports(&self) -> u32 {
-        1 + self
-            .peers()
-            .filter(|peer| peer.vote_state.primary_down)
-            .count() as u32
+        let agreeing = self.peers().filter(|peer| peer.vote_state.primary_down);
+        1 + agreeing.count() as u32
     }
 
     /// `sentinelAskPrimaryStateToOtherSentinels`: asks once a second while the primary is down, and
@@ -125,11 +123,8 @@ impl Sentinel {
             self.vote.leader = Some(candidate);
             self.vote.epoch = self.epoch;
             self.flush_config(ctx);
-            self.emit(
-                SentinelEvent::VoteForLeader,
-                InstanceId::Sentinel(candidate),
-                ctx,
-            );
+            let leader = InstanceId::Sentinel(candidate);
+            self.emit(SentinelEvent::VoteForLeader, leader, ctx);
             if candidate != self.id {
                 self.failover.started = Some(self.desynced_now(ctx));
             }

@@ -199,10 +199,8 @@ impl Sentinel {
             self.emit(SentinelEvent::ElectedLeader, primary, ctx);
             return;
         }
-        let timeout = self
-            .config
-            .failover_timeout
-            .min(self.config.timers.election_timeout);
+        let config = &self.config;
+        let timeout = config.failover_timeout.min(config.timers.election_timeout);
         let began = self.failover.started.unwrap_or(ctx.now);
         if ctx.now > began && elapsed_exceeds(ctx.now, began, timeout) {
             self.abort_failover(SentinelEvent::NotElected, ctx);
@@ -327,10 +325,8 @@ impl Sentinel {
                 self.emit(SentinelEvent::ReconfSentTimeout, id, ctx);
             }
             let instance = &self.instances[index];
-            if busy(instance.reconf) || !instance.is_connected() {
-                continue;
-            }
-            if self.send_replica_of(index, Some(promoted), ctx) {
+            let due = !busy(instance.reconf) && instance.is_connected();
+            if due && self.send_replica_of(index, Some(promoted), ctx) {
                 self.instances[index].reconf = ReplicaReconfState::Sent(ctx.now);
                 self.emit(SentinelEvent::ReconfSent, id, ctx);
                 in_progress += 1;
@@ -365,10 +361,8 @@ impl Sentinel {
                     instance.reconf,
                     ReplicaReconfState::Sent(_) | ReplicaReconfState::Done
                 );
-                if !self.needs_reconf(instance) || sent || !instance.is_connected() {
-                    continue;
-                }
-                if self.send_replica_of(index, Some(promoted), ctx) {
+                let due = self.needs_reconf(instance) && !sent && instance.is_connected();
+                if due && self.send_replica_of(index, Some(promoted), ctx) {
                     self.instances[index].reconf = ReplicaReconfState::Sent(ctx.now);
                     self.emit(SentinelEvent::ReconfSentBestEffort, id, ctx);
                 }

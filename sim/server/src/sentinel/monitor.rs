@@ -54,11 +54,8 @@ impl Sentinel {
     fn check_tilt(&mut self, ctx: &mut Context<'_>) {
         if elapsed_exceeds(ctx.now, self.ticked_at, self.config.timers.tilt_trigger) {
             self.tilt = Some(ctx.now);
-            self.emit(
-                SentinelEvent::TiltBegins,
-                InstanceId::Sentinel(self.id),
-                ctx,
-            );
+            let myself = InstanceId::Sentinel(self.id);
+            self.emit(SentinelEvent::TiltBegins, myself, ctx);
         }
         self.ticked_at = ctx.now;
     }
@@ -268,13 +265,10 @@ impl Sentinel {
             instance.disconnect(slot);
             ctx.effects.push(Effect::Close(slot));
         }
+        let grace = || down_after + self.config.timers.info_period.times(2);
         let demoted = is_primary
             && instance.role == Role::Replica
-            && elapsed_exceeds(
-                now,
-                instance.role_since,
-                down_after + self.config.timers.info_period.times(2),
-            );
+            && elapsed_exceeds(now, instance.role_since, grace());
         let loads = (instance.rebooted_at.zip(self.config.reboot_down_after))
             .is_some_and(|(at, allowed)| elapsed_exceeds(now, at, allowed));
         let down = silent > down_after || demoted || loads;
@@ -283,16 +277,10 @@ impl Sentinel {
             let id = instance.id;
             if down {
                 instance.down_at = Some(now);
+                self.emit(SentinelEvent::Down, id, ctx);
+            } else {
+                self.emit(SentinelEvent::Up, id, ctx);
             }
-            self.emit(
-                if down {
-                    SentinelEvent::Down
-                } else {
-                    SentinelEvent::Up
-                },
-                id,
-                ctx,
-            );
         }
     }
 }

@@ -104,10 +104,8 @@ impl Sentinel {
     }
 
     pub(super) fn operator_command(&mut self, command: SentinelCommand, ctx: &mut Context<'_>) {
-        let (myself, primary) = (
-            InstanceId::Sentinel(self.id),
-            InstanceId::Node(self.primary),
-        );
+        let myself = InstanceId::Sentinel(self.id);
+        let primary = InstanceId::Node(self.primary);
         match (command, self.monitors) {
             (SentinelCommand::Failover(mode), true) => self.failover_command(mode, ctx),
             (SentinelCommand::Reset, true) => self.reset_command(ctx),

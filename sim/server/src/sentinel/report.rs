@@ -70,6 +70,7 @@ impl Sentinel {
 
     fn instance_info(&self, instance: &MonitoredInstance, now: Time) -> InstanceInfo {
         let primary = instance.id == InstanceId::Node(self.primary);
+        let (reconf, failing_over) = (instance.reconf, self.failover.is_in_progress());
         let flags = [
             ("s_down", instance.down),
             ("o_down", primary && self.objectively_down),
@@ -78,20 +79,11 @@ impl Sentinel {
             ("sentinel", instance.is_sentinel()),
             ("disconnected", !instance.is_connected()),
             ("master_down", instance.vote_state.primary_down),
-            (
-                "failover_in_progress",
-                primary && self.failover.is_in_progress(),
-            ),
+            ("failover_in_progress", primary && failing_over),
             ("promoted", self.failover.has_selected(instance.id)),
-            (
-                "reconf_sent",
-                matches!(instance.reconf, ReplicaReconfState::Sent(_)),
-            ),
-            (
-                "reconf_inprog",
-                instance.reconf == ReplicaReconfState::InProgress,
-            ),
-            ("reconf_done", instance.reconf == ReplicaReconfState::Done),
+            ("reconf_sent", matches!(reconf, ReplicaReconfState::Sent(_))),
+            ("reconf_inprog", reconf == ReplicaReconfState::InProgress),
+            ("reconf_done", reconf == ReplicaReconfState::Done),
         ];
         let set = flags.into_iter().filter(|(_, set)| *set);
         InstanceInfo {
