@@ -111,8 +111,7 @@ impl LiveClients {
 
     /// Schedules each client's arrival.
     pub fn begin(self: &Rc<LiveClients>) {
-        let count = self.shared.borrow().ports.len() as u32;
-        for number in 0..count {
+        for number in 0..self.context.plan.clients() {
             let at = {
                 let shared = &mut *self.shared.borrow_mut();
                 let port = &shared.ports[number as usize];
@@ -125,8 +124,7 @@ impl LiveClients {
 
     /// Tells every client to issue no new commands.
     pub fn drain(self: &Rc<LiveClients>) {
-        let count = self.shared.borrow().ports.len() as u32;
-        for number in 0..count {
+        for number in 0..self.context.plan.clients() {
             self.input(ClientId(number), Input::Drain, None);
         }
     }
@@ -303,13 +301,6 @@ impl LiveClients {
         }
     }
 
-    /// Reports to the client that a connection is established.
-    fn open(self: &Rc<LiveClients>, key: ConnectionKey) {
-        if self.is_current(key) {
-            self.input(key.id, Input::Connected(key.slot), None);
-        }
-    }
-
     /// Passes each complete reply to the client.
     fn decode_replies(self: &Rc<LiveClients>, key: ConnectionKey, decoder: &mut RespDecoder) {
         loop {
@@ -338,24 +329,18 @@ impl LiveClients {
                 return;
             };
             let asked = if pushed {
-                None
+                // The model's servers put this tag on pushed messages.
+                Some(Request {
+                    tag: RequestTag::PUSHED,
+                    command: Command::Ping,
+                })
             } else {
                 connection.open.pop_front()
             };
             (asked, connection.to)
         };
-        let asked = match (asked, pushed) {
-            (Some(asked), _) => asked,
-            // The model's servers put this tag on pushed messages.
-            (None, true) => Request {
-                tag: RequestTag::PUSHED,
-                command: Command::Ping,
-            },
-            (None, false) => {
-                let what = format!("received {} without a request", reply.json());
-                self.unknown(id, what);
-                return;
-            }
+        let Some(asked) = asked else {
+            return self.unknown(id, format!("received {} without a request", reply.json()));
         };
         let belief = to.map_or_else(ReplicationStatus::default, |to| {
             self.context.node(to).belief.get()
@@ -437,7 +422,9 @@ async fn connect(
     let conn = conn_id(number);
     let event = Event::Net(TcpEvent::Connected { conn, from, to });
     context.record(context.now(), event);
-    clients.open(key);
+    if clients.is_current(key) {
+        clients.input(id, Input::Connected(slot), None);
+    }
     let (outwards, sent) = unbounded_channel();
     let (inwards, received) = unbounded_channel();
     let enqueue = async {

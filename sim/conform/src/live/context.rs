@@ -354,15 +354,10 @@ impl LiveRunState {
         let Some(now) = self.scenario_time() else {
             return;
         };
-        let mut due = Vec::new();
-        self.waiting.borrow_mut().retain(|waiting| {
-            let comes = waiting.trigger == trigger && waiting.not_before <= now;
-            if comes {
-                due.push(waiting.item);
-            }
-            !comes
-        });
-        due.into_iter().for_each(&mut act);
+        let comes =
+            |step: &mut ArmedTimelineStep| step.trigger == trigger && step.not_before <= now;
+        let due = Vec::from_iter(self.waiting.borrow_mut().extract_if(.., comes));
+        due.into_iter().map(|step| step.item).for_each(&mut act);
     }
 
     /// Returns the indices of the items whose trigger has not fired.

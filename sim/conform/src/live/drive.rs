@@ -135,7 +135,7 @@ async fn attempt(
     // Declared first so that it is dropped last: the servers write to it until they die.
     let folder = ServerDirectory::new()?;
     let origin = Instant::now();
-    let (due, mut dues) = unbounded_channel();
+    let (due, dues) = unbounded_channel();
     let (ports, listeners) = listeners(plan, binary)?;
     let (sentinel_ports, sentinel_listeners) = sentinel_listeners(plan)?;
     let root = folder.path();
@@ -185,15 +185,7 @@ async fn attempt(
         }
     }
     clients.begin();
-    {
-        let timeline = timeline.clone();
-        spawn_local(async move {
-            while let Some(item) = dues.recv().await {
-                let timeline = timeline.clone();
-                spawn_local(async move { timeline.perform_after_delay(item).await });
-            }
-        });
-    }
+    spawn_local(timeline.clone().perform_delayed(dues));
     let lag = LagMonitor::default();
     tokio::select! {
         biased;

@@ -43,23 +43,15 @@ impl QueuedCommands {
     /// Tracks a sent command, and returns the commands that it executes unless it fails.
     fn send(&mut self, command: Command) -> Vec<Command> {
         match (command, &mut self.0) {
-            (Command::Multi, queued @ None) => {
-                *queued = Some(Vec::new());
-                Vec::new()
-            }
+            (Command::Multi, queued @ None) => *queued = Some(Vec::new()),
             // These are rejected at once and not queued.
-            (Command::Multi | Command::Watch(_), Some(_)) => Vec::new(),
-            (Command::Exec, queued) => queued.take().unwrap_or_default(),
-            (Command::Discard | Command::Reset, queued) => {
-                *queued = None;
-                Vec::new()
-            }
-            (_, Some(queued)) => {
-                queued.push(command);
-                Vec::new()
-            }
-            (_, None) => vec![command],
+            (Command::Multi | Command::Watch(_), Some(_)) => {}
+            (Command::Exec, queued) => return queued.take().unwrap_or_default(),
+            (Command::Discard | Command::Reset, queued) => *queued = None,
+            (_, Some(queued)) => queued.push(command),
+            (_, None) => return vec![command],
         }
+        Vec::new()
     }
 }
 

@@ -178,16 +178,13 @@ fn trace_change(
     let demoted =
         before.is_some_and(|before| before.role == Role::Primary) && now.role == Role::Replica;
     let role_at = if demoted { first } else { at };
-    if before.is_none_or(|before| before.failover != now.failover) {
-        let state = now.failover;
+    if before.map_or(FailoverState::NoFailover, |before| before.failover) != now.failover {
         let note = ServerEvent::Failover {
-            state,
+            state: now.failover,
             target: None,
             how: FailoverEnd::Underway,
         };
-        if before.is_some() || state != FailoverState::NoFailover {
-            context.record(role_at, Event::Node(node, note));
-        }
+        context.record(role_at, Event::Node(node, note));
     }
     if before.is_none_or(|before| (before.role, before.link) != (now.role, now.link)) {
         let note = ServerEvent::Role {

@@ -11,7 +11,7 @@ use rebound_sim::scenario::{
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_sim::trace::{Event, FaultKind};
 use rebound_sim::valkey::{FailoverState, NodeId, ReplicationStatus, Role};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 use super::context::{
     LatestNodeRole, LiveNode, LiveRunState, OperatorBatch, bus_proxy_name, node_letter,
@@ -105,10 +105,16 @@ impl LiveTimeline {
         })
     }
 
-    /// Waits for an item's delay, then runs it.
-    pub async fn perform_after_delay(&self, item: usize) {
-        tokio::time::sleep(duration(self.context.plan.timeline[item].after)).await;
-        self.perform(item);
+    /// Runs each of the triggered `items` after its delay.
+    pub async fn perform_delayed(
+        self: Rc<LiveTimeline>,
+        mut items: mpsc::UnboundedReceiver<usize>,
+    ) {
+        while let Some(item) = items.recv().await {
+            self.after(self.context.plan.timeline[item].after, move |timeline| {
+                timeline.perform(item);
+            });
+        }
     }
 
     fn perform(&self, item: usize) -> Option<ReplySignal> {

@@ -36,21 +36,6 @@ pub struct ObservedHandshake {
     pub answers: Vec<String>,
 }
 
-impl ObservedHandshake {
-    fn ask(&mut self, what: &str) {
-        // Real servers send the port and the address as two commands, and the model as one.
-        if self.asks.last().is_none_or(|last| last != what) {
-            self.asks.push(what.to_owned());
-        }
-    }
-
-    fn answer(&mut self, what: String) {
-        if self.answers.last().is_none_or(|last| *last != what) {
-            self.answers.push(what);
-        }
-    }
-}
-
 /// The observable behaviour of one run. Trace records enter through [`Sink`], and the handshakes of
 /// real servers through [`ObservedRun::record_request`] and [`ObservedRun::record_reply`].
 #[derive(Clone, Debug)]
@@ -89,14 +74,17 @@ impl ObservedRun {
     /// Records a handshake request on connection `link`.
     pub fn record_request(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: &str) {
         if let Some(exchange) = self.exchange(at, ends, link) {
-            exchange.ask(what);
+            exchange.asks.push(what.to_owned());
+            // Real servers send the port and the address as two commands, and the model as one.
+            exchange.asks.dedup();
         }
     }
 
     /// Records a handshake reply on connection `link`.
     pub fn record_reply(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: String) {
         if let Some(exchange) = self.exchange(at, ends, link) {
-            exchange.answer(what);
+            exchange.answers.push(what);
+            exchange.answers.dedup();
         }
     }
 

@@ -365,11 +365,7 @@ impl RecordedProbe {
         servers: &NodeTable,
         reader: &mut CommandReader,
     ) {
-        let answers = self
-            .received
-            .iter()
-            .filter(|received| received.answers)
-            .count();
+        let answers = self.answer_positions().count();
         match event {
             RecordedEvent::Tx { cmd, .. } => self.requests.push(ProbeRequest {
                 at,
@@ -424,18 +420,14 @@ impl RecordedProbe {
         }
     }
 
-    fn answer(&self, nth: usize) -> Option<usize> {
-        let answers = self
-            .received
-            .iter()
-            .enumerate()
-            .filter(|(_, received)| received.answers);
-        answers.map(|(index, _)| index).nth(nth)
+    fn answer_positions(&self) -> impl Iterator<Item = usize> {
+        (0..self.received.len()).filter(|index| self.received[*index].answers)
     }
 
     fn skip_command(&mut self, index: usize) {
         self.requests.remove(index);
-        if let Some(answer) = self.answer(index) {
+        let answer = self.answer_positions().nth(index);
+        if let Some(answer) = answer {
             self.received.remove(answer);
         }
         for later in &mut self.requests[index..] {

@@ -157,11 +157,10 @@ impl ReplayScript {
                 }
             }
         }
-        let over = recording.last().map_or(0, |_| recording.len() - 1);
         let end = recording.iter().map(|line| instant(line.t)).max();
         script.steps.push(ScriptStep {
             at: end.unwrap_or_default(),
-            line: over,
+            line: recording.len().saturating_sub(1),
             what: ScriptStepKind::Do(ScriptAction::End),
         });
         Ok(script)
@@ -226,11 +225,9 @@ impl ReplayScript {
                     "SIGCONT" => ScriptAction::Stop(node, false),
                     "SIGKILL" => ScriptAction::Kill(node),
                     _ => {
-                        return Err(RecordingError::at(
-                            index,
-                            format!("the signal {}", quoted(sig)),
-                            "SIGSTOP, SIGCONT or SIGKILL",
-                        ));
+                        let found = format!("the signal {}", quoted(sig));
+                        let expected = "SIGSTOP, SIGCONT or SIGKILL";
+                        return Err(RecordingError::at(index, found, expected));
                     }
                 })
             }
@@ -367,14 +364,13 @@ impl ReplayScript {
     /// Inserts a write just before the operator's command at `at`. It stands in for the dropped
     /// client writes that the replica had not yet acknowledged.
     pub(crate) fn write_before(&mut self, at: Time, reader: &mut CommandReader) {
-        let mut targets = self.steps.iter().filter_map(|step| {
+        let target = self.steps.iter().find_map(|step| {
             let Some(ScriptAction::Command { node, .. }) = step.act() else {
                 return None;
             };
             (step.at == at).then_some(*node)
         });
-        let targets = targets.next();
-        if let (Some(node), Ok(set)) = (targets, reader.command("SET left out")) {
+        if let (Some(node), Ok(set)) = (target, reader.command("SET left out")) {
             let before = Time(at.0.saturating_sub(Duration::millis(2).0));
             self.insert(before, ScriptAction::Inject(node, vec![set]));
         }

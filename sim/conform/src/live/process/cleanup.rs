@@ -7,6 +7,7 @@ use std::process::{Child, Command};
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 
 use rustix::process::{Pid, Signal, kill_process};
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::live::error::LiveError;
 
@@ -125,34 +126,21 @@ pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<
         .enable_io()
         .build()
         .map_err(failed)?;
-    let signals = {
+    let listen = |kind: SignalKind| {
         let _inside = runtime.enter();
-        use tokio::signal::unix::{SignalKind, signal};
-        let kinds = [
-            (SignalKind::interrupt(), 130),
-            (SignalKind::terminate(), 143),
-            (SignalKind::hangup(), 129),
-        ];
-        let made: std::io::Result<Vec<_>> = kinds
-            .into_iter()
-            .map(|(kind, code)| Ok((signal(kind)?, code)))
-            .collect();
-        made.map_err(failed)?
+        signal(kind).map_err(failed)
     };
+    let mut interrupt = listen(SignalKind::interrupt())?;
+    let mut terminate = listen(SignalKind::terminate())?;
+    let mut hangup = listen(SignalKind::hangup())?;
     std::thread::spawn(move || {
         let code = runtime.block_on(async {
-            let (to, mut from) = tokio::sync::mpsc::unbounded_channel();
-            let waiting = signals.into_iter().map(|(mut signal, code)| {
-                let to = to.clone();
-                async move {
-                    signal.recv().await;
-                    let _ = to.send(code);
-                }
-            });
-            for each in waiting {
-                tokio::spawn(each);
+            tokio::select! {
+                biased;
+                _ = interrupt.recv() => 130,
+                _ = terminate.recv() => 143,
+                _ = hangup.recv() => 129,
             }
-            from.recv().await.unwrap_or(130)
         });
         ending();
         // Hold the lock until exit, so that no new process is started.

@@ -35,16 +35,12 @@ const STARTUP_NODE_TIMEOUT: Duration = Duration::secs(5);
 /// Returns the time to wait after a short node timeout has been restored, so that every node has
 /// heard from every other within half of it, as in the steady state.
 pub(crate) fn settling_time(plan: &Plan) -> std::time::Duration {
-    let timeouts = plan
-        .nodes
-        .iter()
-        .map(|node| node.config.cluster_node_timeout);
-    let shortest = timeouts
-        .min()
-        .filter(|shortest| *shortest < STARTUP_NODE_TIMEOUT);
-    match (&plan.cluster, shortest) {
-        (Some(_), Some(shortest)) => std::time::Duration::from_nanos(shortest.as_nanos() / 2),
-        (Some(_) | None, _) => std::time::Duration::ZERO,
+    let configs = plan.nodes.iter().map(|node| &node.config);
+    match configs.map(|config| config.cluster_node_timeout).min() {
+        Some(shortest) if plan.cluster.is_some() && shortest < STARTUP_NODE_TIMEOUT => {
+            std::time::Duration::from_nanos(shortest.as_nanos() / 2)
+        }
+        Some(_) | None => std::time::Duration::ZERO,
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{Command, NodeId, Persistence};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Signal, kill_process};
 
 use super::binary::ServerBinary;
 use super::ports::ServerPorts;
@@ -150,18 +150,14 @@ impl LiveProcess {
         self.folder.join("log")
     }
 
-    fn process(&self) -> Option<Pid> {
-        self.child.as_ref().map(cleanup::pid)
-    }
-
     /// Returns whether the process exists, even if it is stopped.
     pub fn is_running(&mut self) -> bool {
-        let ended = match &mut self.child {
-            None => return false,
-            Some(child) => !matches!(child.try_wait(), Ok(None)),
+        let Some(child) = &mut self.child else {
+            return false;
         };
-        if ended && let Some(process) = self.process() {
-            cleanup::ended(process);
+        let ended = !matches!(child.try_wait(), Ok(None));
+        if ended {
+            cleanup::ended(cleanup::pid(child));
             self.child = None;
             self.died = true;
         }
@@ -177,10 +173,10 @@ impl LiveProcess {
     pub fn stop(&mut self, stopped: bool) {
         let signal = if stopped { Signal::STOP } else { Signal::CONT };
         if self.is_running()
-            && let Some(process) = self.process()
+            && let Some(child) = &self.child
         {
             // The process may have died, which is reported elsewhere.
-            let _ = kill_process(process, signal);
+            let _ = kill_process(cleanup::pid(child), signal);
         }
     }
 
@@ -328,13 +324,8 @@ fn configuration(
 
 /// Quotes a path for a configuration file.
 fn quoted(path: &Path) -> String {
-    format!(
-        "\"{}\"",
-        path.display()
-            .to_string()
-            .replace('\\', "\\\\")
-            .replace('"', "\\\"")
-    )
+    let text = path.display().to_string();
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
 #[cfg(test)]

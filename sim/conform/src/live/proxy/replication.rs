@@ -74,11 +74,8 @@ pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: Proxy
             Ok(true) => context.record_line(&proxy_name, RecordedEvent::PxRefuse),
             Ok(false) => {}
             Err(error) => {
-                context.fail(format!(
-                    "the proxy's port {} was taken: {error}",
-                    listener.port()
-                ));
-                return;
+                let port = listener.port();
+                return context.fail(format!("the proxy's port {port} was taken: {error}"));
             }
         }
         let Some((stream, peer)) = listener.accept(&context.paths).await else {

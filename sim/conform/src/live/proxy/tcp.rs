@@ -146,17 +146,13 @@ async fn forward_lane(
 /// Resets both ends of a connection, each after its direction's latency. Data in flight is lost.
 async fn reset_both_ends(route: EmulatedNetworkPath<'_>, near: TcpStream, far: TcpStream) {
     let [forward, backward] = route.lanes();
-    let far = async {
-        forward.pass().await;
-        let _ = far.set_zero_linger();
-        drop(far);
-    };
-    let near = async {
-        backward.pass().await;
-        let _ = near.set_zero_linger();
-        drop(near);
-    };
-    tokio::join!(far, near);
+    tokio::join!(reset_end(forward, far), reset_end(backward, near));
+}
+
+/// Resets `stream` once the reset has crossed `lane`.
+async fn reset_end(lane: EmulatedPathDirection<'_>, stream: TcpStream) {
+    lane.pass().await;
+    let _ = stream.set_zero_linger();
 }
 
 /// Waits for the emulated TCP handshake, although the real one with the proxy has succeeded.

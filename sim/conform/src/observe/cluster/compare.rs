@@ -29,10 +29,8 @@ pub fn compare_histories(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
 ) -> Vec<ComparedAspect> {
-    let model: Vec<IndexedClusterHistory<'_>> =
-        model.iter().map(IndexedClusterHistory::of).collect();
-    let recorded: Vec<IndexedClusterHistory<'_>> =
-        recorded.iter().map(IndexedClusterHistory::of).collect();
+    let model = Vec::from_iter(model.iter().map(IndexedClusterHistory::of));
+    let recorded = Vec::from_iter(recorded.iter().map(IndexedClusterHistory::of));
     vec![
         compare_events(&recorded, &model),
         compare_order(&recorded, &model),
@@ -53,10 +51,8 @@ pub fn compare_distributions(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
 ) -> Vec<ComparedAspect> {
-    let model: Vec<IndexedClusterHistory<'_>> =
-        model.iter().map(IndexedClusterHistory::of).collect();
-    let recorded: Vec<IndexedClusterHistory<'_>> =
-        recorded.iter().map(IndexedClusterHistory::of).collect();
+    let model = Vec::from_iter(model.iter().map(IndexedClusterHistory::of));
+    let recorded = Vec::from_iter(recorded.iter().map(IndexedClusterHistory::of));
     let describe = |mut observation: ComparedAspect| {
         observation.what = format!("{} recordings: {}", recorded.len(), observation.what);
         observation
@@ -76,6 +72,9 @@ struct IndexedClusterHistory<'a> {
     at: BTreeMap<String, &'a ClusterMilestone>,
 }
 
+/// The recorded runs, or the model's.
+type IndexedRuns<'a> = &'a [IndexedClusterHistory<'a>];
+
 impl IndexedClusterHistory<'_> {
     fn of(history: &ClusterHistory) -> IndexedClusterHistory<'_> {
         let keyed = history.keyed();
@@ -92,10 +91,7 @@ impl IndexedClusterHistory<'_> {
 }
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
-fn compare_events(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_events(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let in_model = ModelFacts::with_values(model.iter().map(IndexedClusterHistory::events));
     let differences = recorded.iter().flat_map(|run| {
         let slack = run.history.late + POLL + DELAYED_ACK;
@@ -107,12 +103,9 @@ fn compare_events(
 }
 
 /// Compares the share of runs in which each event occurs.
-fn compare_frequencies(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_frequencies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let keys: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
-    let count = |runs: &[IndexedClusterHistory<'_>], key: &String| {
+    let count = |runs: IndexedRuns<'_>, key: &String| {
         let with = runs.iter().filter(|run| run.at.contains_key(key));
         with.count()
     };
@@ -140,10 +133,7 @@ fn order_tolerance(one: &ClusterMilestone, other: &ClusterMilestone, late: Milli
 }
 
 /// Reports pairs of events that were recorded in an order that no model run has.
-fn compare_order(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_order(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
@@ -171,10 +161,7 @@ fn compare_order(
 }
 
 /// Checks that each node's sequence of failover steps occurs in some model run.
-fn compare_takeovers(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_takeovers(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let steps = |run: &IndexedClusterHistory<'_>, node: &str| {
         let steps = run
             .keyed
@@ -279,10 +266,7 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<MilestoneDuration> {
     phases
 }
 
-fn compare_phases(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_phases(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
     for phase in model.iter().flat_map(phases_of) {
         modelled.entry(phase.what).or_default().push(phase.took);
@@ -302,7 +286,7 @@ fn compare_phases(
 }
 
 /// Returns the election delays that replicas chose, by replica rank and failed primary rank.
-fn delays_of(runs: &[IndexedClusterHistory<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
+fn delays_of(runs: IndexedRuns<'_>) -> BTreeMap<(u64, u64), Vec<Millis>> {
     let mut delays: BTreeMap<(u64, u64), Vec<Millis>> = BTreeMap::new();
     for milestone in runs.iter().flat_map(|run| &run.history.milestones) {
         if let ClusterMilestoneKind::Plans {
@@ -317,10 +301,7 @@ fn delays_of(runs: &[IndexedClusterHistory<'_>]) -> BTreeMap<(u64, u64), Vec<Mil
     delays
 }
 
-fn compare_delays(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_delays(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let modelled = delays_of(model);
     let mut differences = Vec::new();
     let mut compared = 0;
@@ -333,13 +314,12 @@ fn compare_delays(
         let Some((least, most)) = expected_range(in_model) else {
             continue;
         };
-        let outside =
-            |delay: &&Millis| **delay < least - LOG_RESOLUTION || **delay > most + LOG_RESOLUTION;
+        let outside = |ms: &Millis| *ms < least - LOG_RESOLUTION || *ms > most + LOG_RESOLUTION;
         let describe = |delays: &[Millis]| {
             let [first, middle, last] = min_median_max(delays).unwrap_or_default();
             format!("{first:.0} to {last:.0} ms, median {middle:.0}")
         };
-        if real.iter().any(|delay| outside(&delay))
+        if real.iter().any(outside)
             || kuiper_p_value(&real, in_model, LOG_RESOLUTION) < SIGNIFICANCE
         {
             let of = format!("rank {rank}, primary rank {primaries}");
@@ -354,17 +334,14 @@ fn compare_delays(
 fn compare_value(
     what: &str,
     run: &IndexedClusterHistory<'_>,
-    model: &[IndexedClusterHistory<'_>],
+    model: IndexedRuns<'_>,
     of: impl Fn(&IndexedClusterHistory<'_>) -> String,
 ) -> Option<ModelDifference> {
     let in_model = ModelFacts::of(model.iter().map(|run| [format!("{what}{}", of(run))]));
     in_model.value_difference(run.history.end, format!("{what}{}", of(run)))
 }
 
-fn compare_owners(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_owners(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let owners = |run: &IndexedClusterHistory<'_>| Vec::from_iter(run.history.owners()).join(", ");
     let winners = |run: &IndexedClusterHistory<'_>| run.history.winners();
     let runs = || recorded.iter();
@@ -374,10 +351,7 @@ fn compare_owners(
     observation("final slot owners", 2 * recorded.len(), differences)
 }
 
-fn compare_replies(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let replies = |run: &IndexedClusterHistory<'_>| {
         let replies = run.history.replies.iter();
         Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
@@ -387,10 +361,7 @@ fn compare_replies(
     observation("replies to CLUSTER FAILOVER", recorded.len(), differences)
 }
 
-fn compare_client_replies(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_client_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let in_model = model.iter().flat_map(|run| &run.history.words);
     let in_model: BTreeSet<&(String, String)> = in_model.collect();
     let real = recorded.iter().flat_map(|run| &run.history.words);
@@ -403,12 +374,8 @@ fn compare_client_replies(
     observation("answers to clients", real.len(), differences)
 }
 
-fn compare_redirects(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
-    let most =
-        |runs: &[IndexedClusterHistory<'_>]| runs.iter().map(|run| run.history.redirects).max();
+fn compare_redirects(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
+    let most = |runs: IndexedRuns<'_>| runs.iter().map(|run| run.history.redirects).max();
     let (real, in_model) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
     let describe = |most: u32| format!("{most} at most");
     let differences =
@@ -416,10 +383,7 @@ fn compare_redirects(
     observation("redirects in a row", recorded.len(), differences)
 }
 
-fn compare_outages(
-    recorded: &[IndexedClusterHistory<'_>],
-    model: &[IndexedClusterHistory<'_>],
-) -> ComparedAspect {
+fn compare_outages(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {

@@ -2,7 +2,6 @@
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::{Plan, StepTiming};
-use rebound_sim::valkey::NodeId;
 
 use super::compare::compare_histories;
 use super::history::{ClusterHistory, ClusterMilestoneKind};
@@ -65,11 +64,10 @@ pub fn live_history(plan: &Plan, recording: &[RecordingFileLine]) -> ClusterHist
     let begins = first.map_or_else(|| paired_time(recording), |line| line.t);
     // A live recording names the nodes by letters, in the plan's order.
     let name_of = |who: &str| {
-        let node = match who.as_bytes() {
-            [letter @ b'A'..=b'Z'] => NodeId(u16::from(letter - b'A')),
-            _ => return who.to_owned(),
+        let [letter @ b'A'..=b'Z'] = who.as_bytes() else {
+            return who.to_owned();
         };
-        let node = plan.nodes.get(usize::from(node.0));
+        let node = plan.nodes.get(usize::from(letter - b'A'));
         node.map_or_else(|| who.to_owned(), |node| node.name.to_lowercase())
     };
     let mut history = ClusterHistory::recorded(plan.name.clone(), recording, begins, name_of).0;

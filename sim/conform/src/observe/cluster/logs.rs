@@ -10,9 +10,36 @@ use crate::recording::{
     ClusterNodesEntry, FailedAttempt, RecordedEvent, RecordedRedirect, RecordingFileLine,
 };
 
+/// The beginnings of log lines that name a milestone without further details.
+const PLAIN_LINES: [(&str, ClusterMilestoneKind); 15] = {
+    use ClusterMilestoneKind::{
+        Accepts, Demoted, Down, Expires, GoesOn, Moves, Promoted, StartsOver, TimesOut, Up,
+    };
+    [
+        ("Cluster state changed: ok", Up),
+        ("Cluster state changed: fail", Down),
+        ("Replica rank updated to ", Moves),
+        ("Failed primary rank updated to ", Moves),
+        ("Myself become the best ranked replica", Moves),
+        (
+            "Currently unable to failover: Failover attempt expired",
+            Expires,
+        ),
+        ("Manual failover user request accepted", Accepts),
+        ("Forced failover user request accepted", Accepts),
+        ("Forced failover primary request accepted", Accepts),
+        ("Taking over the primary", Accepts),
+        ("Manual failover timed out", TimesOut),
+        ("Setting secondary replication ID to ", Promoted),
+        ("Before turning into a replica", Demoted),
+        ("Successful partial resynchronization with primary", GoesOn),
+        ("Full resync from primary", StartsOver),
+    ]
+};
+
 /// Prefixes of log lines, each with its parser. The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.2.
-const LOG_PARSERS: [(&str, LogParser); 28] = [
+const LOG_PARSERS: [(&str, LogParser); 13] = [
     ("NODE ", |log| {
         log.peer(0).map(ClusterMilestoneKind::Suspects)
     }),
@@ -25,12 +52,6 @@ const LOG_PARSERS: [(&str, LogParser); 28] = [
     ("Clear FAIL state for node ", |log| {
         log.peer(0).map(ClusterMilestoneKind::TakesBack)
     }),
-    ("Cluster state changed: ok", |_| {
-        Some(ClusterMilestoneKind::Up)
-    }),
-    ("Cluster state changed: fail", |_| {
-        Some(ClusterMilestoneKind::Down)
-    }),
     ("Start of election delayed for ", |log| {
         Some(ClusterMilestoneKind::Plans {
             delay: log.number("delayed for ")? as Millis,
@@ -38,23 +59,12 @@ const LOG_PARSERS: [(&str, LogParser); 28] = [
             primaries: log.number("primary rank #").unwrap_or(0),
         })
     }),
-    ("Replica rank updated to ", |_| {
-        Some(ClusterMilestoneKind::Moves)
-    }),
-    ("Failed primary rank updated to ", |_| {
-        Some(ClusterMilestoneKind::Moves)
-    }),
-    ("Myself become the best ranked replica", |_| {
-        Some(ClusterMilestoneKind::Moves)
-    }),
     ("Starting a failover election for epoch ", |log| {
         log.number("for epoch ").map(ClusterMilestoneKind::Asks)
     }),
     ("Failover auth granted to ", |log| {
-        Some(ClusterMilestoneKind::Votes(
-            log.peer(0)?,
-            log.number("for epoch ")?,
-        ))
+        let (to, epoch) = (log.peer(0)?, log.number("for epoch ")?);
+        Some(ClusterMilestoneKind::Votes(to, epoch))
     }),
     ("Failover auth denied to ", |log| {
         Some(ClusterMilestoneKind::Refuses(log.peer(0)?, log.refusal()?))
@@ -79,39 +89,8 @@ const LOG_PARSERS: [(&str, LogParser); 28] = [
             },
         ))
     }),
-    (
-        "Currently unable to failover: Failover attempt expired",
-        |_| Some(ClusterMilestoneKind::Expires),
-    ),
-    ("Manual failover user request accepted", |_| {
-        Some(ClusterMilestoneKind::Accepts)
-    }),
-    ("Forced failover user request accepted", |_| {
-        Some(ClusterMilestoneKind::Accepts)
-    }),
-    ("Forced failover primary request accepted", |_| {
-        Some(ClusterMilestoneKind::Accepts)
-    }),
-    ("Taking over the primary", |_| {
-        Some(ClusterMilestoneKind::Accepts)
-    }),
     ("Manual failover requested by replica ", |log| {
         log.peer(0).map(ClusterMilestoneKind::Pauses)
-    }),
-    ("Manual failover timed out", |_| {
-        Some(ClusterMilestoneKind::TimesOut)
-    }),
-    ("Setting secondary replication ID to ", |_| {
-        Some(ClusterMilestoneKind::Promoted)
-    }),
-    ("Before turning into a replica", |_| {
-        Some(ClusterMilestoneKind::Demoted)
-    }),
-    ("Successful partial resynchronization with primary", |_| {
-        Some(ClusterMilestoneKind::GoesOn)
-    }),
-    ("Full resync from primary", |_| {
-        Some(ClusterMilestoneKind::StartsOver)
     }),
 ];
 
@@ -204,10 +183,12 @@ impl ClusterHistory {
                 RecordedEvent::Log { line: text } if at > -CLOCK_SKEW => {
                     // Logs before 8.0 say "master".
                     let text = &text.replace("master", "primary");
-                    let Some((_, parse)) = LOG_PARSERS
-                        .iter()
-                        .find(|(start, _)| text.starts_with(start))
-                    else {
+                    let starts = |start: &str| text.starts_with(start);
+                    if let Some((_, what)) = PLAIN_LINES.into_iter().find(|(s, _)| starts(s)) {
+                        happens(what);
+                        continue;
+                    }
+                    let Some((_, parse)) = LOG_PARSERS.iter().find(|(s, _)| starts(s)) else {
                         continue;
                     };
                     match parse(&ClusterLogLine { text, ids: &ids }) {

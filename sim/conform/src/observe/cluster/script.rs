@@ -141,19 +141,13 @@ impl ClusterScript {
                     self.skip(line, what, cmd.starts_with("CLUSTER"));
                 }
             }
-            RecordedEvent::PxDelay { ms, .. } => {
-                let to = match line.who.strip_prefix("bus") {
-                    Some("*") => Some("bus".to_owned()),
-                    Some(node) if !node.is_empty() => Some(format!("{}@bus", node.to_lowercase())),
-                    Some(_) | None => None,
-                };
-                match to {
-                    Some(to) if at <= 0.0 => self.delays.push((to, *ms)),
-                    Some(_) | None => {
-                        self.skip(line, "a delay that begins later".to_owned(), true);
-                    }
+            RecordedEvent::PxDelay { ms, .. } => match line.who.strip_prefix("bus") {
+                Some("*") if at <= 0.0 => self.delays.push(("bus".to_owned(), *ms)),
+                Some(node) if at <= 0.0 && !node.is_empty() => {
+                    self.delays.push((node.to_lowercase() + "@bus", *ms));
                 }
-            }
+                Some(_) | None => self.skip(line, "a delay that begins later".to_owned(), true),
+            },
             RecordedEvent::Probe { .. } => {
                 let what = "commands whose redirects are not followed (`probe`)".to_owned();
                 self.skip(line, what, false);

@@ -71,15 +71,10 @@ impl ClusterHistory {
             (history.nodes).insert(name_of(node), entry.replica_of.map(name_of));
         }
         let owners = plan.cluster.iter().flat_map(|cluster| &cluster.slots);
-        let slots: Vec<((u16, u16), String)> = (0..)
-            .map(NodeId)
-            .zip(owners)
-            .flat_map(|(node, ranges)| {
-                let range =
-                    move |(first, last): &(HashSlot, HashSlot)| ((first.0, last.0), name_of(node));
-                ranges.iter().map(range)
-            })
-            .collect();
+        let mut slots = Vec::new();
+        for (node, ranges) in (0..).map(NodeId).zip(owners) {
+            slots.extend(ranges.iter().map(|(a, b)| ((a.0, b.0), name_of(node))));
+        }
         let keys_per_tag = plan.cluster.as_ref().map_or(1, |c| c.keys_per_tag);
         let mut served = ShardWrites::new(&slots);
         let mut open = BTreeMap::new();

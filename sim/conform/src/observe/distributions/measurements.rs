@@ -58,10 +58,9 @@ impl RunMeasurements {
         for (from, to, _) in observed.exchanges.keys() {
             *counts.entry(RunMetric::Tries(*from, *to)).or_default() += 1;
         }
-        let mut count = |group, counted, count| {
-            *counts
-                .entry(RunMetric::Clients(group, counted))
-                .or_default() += count;
+        let mut count = |group, counter, count| {
+            let metric = RunMetric::Clients(group, counter);
+            *counts.entry(metric).or_default() += count;
         };
         for ((group, _), often) in &observed.commands {
             count(*group, ClientCounter::Redirects, often.redirects);

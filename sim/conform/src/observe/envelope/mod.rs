@@ -210,23 +210,16 @@ impl ModelRunEnvelope {
     }
 
     fn compare_observed(&self, live: &ObservedRun, findings: &LiveFindings) -> Vec<ComparedAspect> {
+        let nodes = || (0..self.plan.nodes.len() as u16).map(NodeId);
         let mut found = Vec::new();
-        let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
-        for node in nodes.clone() {
-            found.extend(self.compare_operator(live, node));
-        }
-        for node in nodes.clone() {
-            found.push(self.compare_states(live, node));
-        }
+        found.extend(nodes().filter_map(|node| self.compare_operator(live, node)));
+        found.extend(nodes().map(|node| self.compare_states(live, node)));
         found.push(self.compare_final_states(live));
-        for from in nodes.clone() {
-            for to in nodes.clone().filter(|to| *to != from) {
-                found.extend(self.compare_handshakes(live, from, to));
-            }
+        for from in nodes() {
+            let others = nodes().filter(|to| *to != from);
+            found.extend(others.filter_map(|to| self.compare_handshakes(live, from, to)));
         }
-        for group in 0..self.plan.groups.len() {
-            found.push(self.compare_commands(live, group));
-        }
+        found.extend((0..self.plan.groups.len()).map(|group| self.compare_commands(live, group)));
         found.extend(self.compare_findings(findings));
         found
     }

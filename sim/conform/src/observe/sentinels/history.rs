@@ -153,10 +153,8 @@ impl SentinelHistory {
             SentinelMilestone::Promoted => first(SentinelEvent::Promoted, None),
             SentinelMilestone::FirstSwitch => first(SentinelEvent::SwitchPrimary, None),
             SentinelMilestone::LastSwitch => {
-                let switches = self.said.iter().rev();
-                let mut switches =
-                    switches.filter(|said| said.what == SentinelEvent::SwitchPrimary);
-                switches.next().map(|said| said.at)
+                let switches = |said: &&SentinelLogEntry| said.what == SentinelEvent::SwitchPrimary;
+                self.said.iter().rfind(switches).map(|said| said.at)
             }
             SentinelMilestone::Converted => {
                 first(SentinelEvent::ConvertToReplica, Some(&self.primary))
@@ -183,12 +181,8 @@ impl SentinelHistory {
     pub(super) fn by_role(&self) -> Vec<(String, Millis)> {
         let mut times: BTreeMap<(String, String), u32> = BTreeMap::new();
         let promoted = self.first_about(SentinelEvent::Selected);
-        let leaders: BTreeSet<&str> = self
-            .said
-            .iter()
-            .filter(|said| said.what == SentinelEvent::ElectedLeader)
-            .map(|said| said.by.as_str())
-            .collect();
+        let elected = |said: &&SentinelLogEntry| said.what == SentinelEvent::ElectedLeader;
+        let leaders = BTreeSet::from_iter(self.said.iter().filter(elected).map(|said| &said.by));
         let whom = |said: &SentinelLogEntry| match said.about.as_str() {
             about if about == self.primary => "the old primary",
             about if about == said.by => "itself",
@@ -197,7 +191,7 @@ impl SentinelHistory {
             _ => "the other replica",
         };
         let describe = |said: &SentinelLogEntry| {
-            let by = if leaders.contains(said.by.as_str()) {
+            let by = if leaders.contains(&said.by) {
                 "the leader"
             } else {
                 "another Sentinel"

@@ -28,15 +28,11 @@ pub(crate) fn probability(real: &[MeasurementWithBounds], model: &[u64]) -> f64 
     let mut pooled: Vec<u64> = real.iter().map(|value| value.measured).collect();
     pooled.extend(model);
     pooled.sort_unstable();
-    let next = pooled.iter().skip(1).map(Some).chain([None]);
+    let ends = (0..pooled.len()).map(|index| pooled.get(index + 1) != pooled.get(index));
     let sample = PooledSample {
         real: real.len() as i64,
         model: model.len() as i64,
-        ends: pooled
-            .iter()
-            .zip(next)
-            .map(|(v, next)| Some(v) != next)
-            .collect(),
+        ends: ends.collect(),
     };
     let (k, n) = (sample.real as f64, sample.model as f64);
     let beyond = MAX_STATISTIC * (k * n * (k + n)).sqrt();

@@ -75,31 +75,23 @@ impl RecordingCalibration {
         role_change: Time,
         stops: &[ProcessStop],
     ) -> RecordingCalibration {
-        let nodes: Vec<NodeId> = servers.nodes().map(|(id, _)| id).collect();
-        let paths = nodes.iter().map(|of| proxy_timing(recording, servers, *of));
-        let clocks = nodes
-            .iter()
-            .map(|of| cron_timing(recording, servers, *of, role_change, stops));
+        let nodes = || servers.nodes().map(|(id, _)| id);
+        let paths = nodes().map(|of| proxy_timing(recording, servers, of));
+        let clocks = nodes().map(|of| cron_timing(recording, servers, of, role_change, stops));
+        let rejections = nodes().flat_map(|of| rejections(recording, servers, of));
+        let asked = nodes().flat_map(|of| unexplained_getacks(recording, servers, of));
         let is_stated =
             |line: &RecordingFileLine| matches!(line.event, RecordedEvent::PxDelay { .. });
         let mut delays = Vec::new();
         if !recording.iter().any(is_stated) {
-            for of in &nodes {
-                delays.extend(infer_delays(recording, servers, *of));
-            }
+            delays.extend(nodes().flat_map(|of| infer_delays(recording, servers, of)));
         }
         RecordingCalibration {
             clocks: clocks.collect(),
             paths: paths.collect(),
             delays,
-            rejections: nodes
-                .iter()
-                .flat_map(|of| rejections(recording, servers, *of))
-                .collect(),
-            asked: nodes
-                .iter()
-                .flat_map(|of| unexplained_getacks(recording, servers, *of))
-                .collect(),
+            rejections: rejections.collect(),
+            asked: asked.collect(),
             loading: loading(recording, servers),
             sync_delay: sync_delay(recording, servers),
         }
@@ -327,11 +319,7 @@ fn sync_delay(recording: &[RecordingFileLine], servers: &NodeTable) -> Duration 
                 (ProxyDirection::C2s, _) if s.data.contains("PSYNC") => asked = Some(s.at),
                 (ProxyDirection::S2c, Some(at)) if s.data.starts_with("+FULLRESYNC") => {
                     let slow = s.at.since(at) > Duration::secs(1);
-                    return if slow {
-                        Duration::secs(5)
-                    } else {
-                        Duration::ZERO
-                    };
+                    return Duration::secs(if slow { 5 } else { 0 });
                 }
                 _ => {}
             }

@@ -38,13 +38,12 @@ impl UnmatchedCommands {
     /// Removes the commands that `run` reproduces.
     pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
         let ops = &cx.plan.clients.ops;
-        let mut open = std::mem::take(&mut self.open);
-        open.retain(|index| !agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
-        for index in &open {
+        self.open
+            .retain(|index| !agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
+        for index in &self.open {
             let text = || describe_modelled(cx, &run.playback.ops[*index]);
             self.first.entry(*index).or_insert_with(text);
         }
-        self.open = open;
     }
 
     /// Returns one observation for each group of clients whose names differ only in a number.
@@ -52,33 +51,20 @@ impl UnmatchedCommands {
         let mut groups: BTreeMap<&str, ComparedAspectBuilder> = BTreeMap::new();
         let mut unsupported: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
         for (index, op) in cx.plan.clients.ops.iter().enumerate() {
+            let group = client_group(&op.who);
             if let Err(why) = &op.command {
-                unsupported
-                    .entry(client_group(&op.who))
-                    .or_insert((0, why))
-                    .0 += 1;
+                unsupported.entry(group).or_insert((0, why)).0 += 1;
                 continue;
             }
-            let builder = groups
-                .entry(client_group(&op.who))
-                .or_insert_with_key(|group| {
-                    ComparedAspectBuilder::new(format!(
-                        "clients {group}*: redirects and replies of commands"
-                    ))
-                });
+            let builder = groups.entry(group).or_insert_with(|| {
+                let what = format!("clients {group}*: redirects and replies of commands");
+                ComparedAspectBuilder::new(what)
+            });
             builder.compared += 1;
             if self.open.contains(&index) {
-                let who = format!(
-                    "{} {} at {}: ",
-                    op.who,
-                    op.text,
-                    cx.plan.servers.name(op.start)
-                );
-                builder.differ(
-                    op.issued,
-                    who + &describe_recorded(cx, op),
-                    self.first[&index].clone(),
-                );
+                let (start, way) = (cx.plan.servers.name(op.start), describe_recorded(cx, op));
+                let recorded = format!("{} {} at {start}: {way}", op.who, op.text);
+                builder.differ(op.issued, recorded, self.first[&index].clone());
             }
         }
         let compared = groups.into_values().map(ComparedAspectBuilder::finish);

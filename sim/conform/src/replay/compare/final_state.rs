@@ -119,17 +119,10 @@ fn compare_offsets(
     for pair in asked.windows(2).filter(|pair| pair[0].1 != pair[1].1) {
         let (first, second) = (&steps[pair[0].0], &steps[pair[1].0]);
         let since = Time(first.at.0.saturating_sub(QUIET_PERIOD.0));
-        let busy = cx
-            .plan
-            .clients
-            .ops
-            .iter()
-            .any(|op| op.issued <= second.at && op.ended >= since);
-        let recorded = (
-            reported_offset(cx, first.line),
-            reported_offset(cx, second.line),
-        );
-        let (Some(one), Some(other), false) = (recorded.0, recorded.1, busy) else {
+        let mut ops = cx.plan.clients.ops.iter();
+        let busy = ops.any(|op| op.issued <= second.at && op.ended >= since);
+        let recorded = [first, second].map(|step| reported_offset(cx, step.line));
+        let ([Some(one), Some(other)], false) = (recorded, busy) else {
             continue;
         };
         let model = [pair[0].0, pair[1].0].map(|index| run.playback.offsets[index]);

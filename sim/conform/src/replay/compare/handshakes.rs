@@ -62,14 +62,8 @@ fn compare_handshakes(
     let (recorded, model) = (distinct(recorded), distinct(model));
     for index in 0..recorded.len().max(model.len()) {
         let at = recorded.get(index).or(recorded.last());
-        let nothing = HandshakeLog::default();
-        let handshake = |handshakes: &[(Time, HandshakeLog)]| {
-            let handshake = handshakes
-                .get(index)
-                .map_or(&nothing, |(_, handshake)| handshake);
-            handshake.clone()
-        };
-        let (one, other) = (handshake(&recorded), handshake(&model));
+        let [one, other] =
+            [&recorded, &model].map(|all| all.get(index).cloned().unwrap_or_default().1);
         builder.compared += (one.requests.len() + one.replies.len()) as u32;
         if one != other {
             let at = at.map_or(Time::ZERO, |(at, _)| *at);

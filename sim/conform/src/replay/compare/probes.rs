@@ -38,17 +38,15 @@ impl UnreproducedProbeReplies {
 
     /// Removes the facts that `run` reproduces.
     pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
-        let mut open = std::mem::take(&mut self.open);
-        open.retain(|(index, fact)| {
+        self.open.retain(|(index, fact)| {
             let probe = &cx.plan.clients.probes[*index];
             !agrees(cx, run, probe, &run.playback.probes[*index], *fact)
         });
-        for (index, fact) in &open {
+        for (index, fact) in &self.open {
             let probe = &cx.plan.clients.probes[*index];
             let text = || describe_modelled(probe, &run.playback.probes[*index], *fact);
             self.first.entry((*index, *fact)).or_insert_with(text);
         }
-        self.open = open;
     }
 
     /// Returns one observation for each probe, and one for each part of it that was skipped.

@@ -130,7 +130,10 @@ pub fn play(
     }
     let mut script = ScriptDriver::new(plan);
     let mut clients = ClientDriver::new(plan, time_map, shift);
-    let mut tracker = PlaybackTracker::new(plan);
+    let mut tracker = PlaybackTracker {
+        passing: MilestoneTracker::default(),
+        states: plan.servers.nodes().map(|_| Vec::new()).collect(),
+    };
     let mut next_poll = Time::ZERO;
     while !script.is_over() {
         let next = harness.next_instant().min(next_poll);
@@ -187,13 +190,6 @@ struct PlaybackTracker {
 }
 
 impl PlaybackTracker {
-    fn new(plan: &ReplayPlan) -> PlaybackTracker {
-        PlaybackTracker {
-            passing: MilestoneTracker::default(),
-            states: plan.servers.nodes().map(|_| Vec::new()).collect(),
-        }
-    }
-
     fn sample(&mut self, harness: &mut Harness) {
         for (node, note) in std::mem::take(&mut harness.events) {
             self.passing.note(harness.now, node, &note);

@@ -91,10 +91,8 @@ impl<'a> ScriptDriver<'a> {
         self.handshakes.receive(&harness.wire);
         match &self.step().what {
             ScriptStepKind::Wait(wait) => self.wait(*wait, harness),
+            ScriptStepKind::Do(_) if self.expected() > harness.now => false,
             ScriptStepKind::Do(act) => {
-                if self.expected() > harness.now {
-                    return false;
-                }
                 self.act(act, harness);
                 self.advance(harness.now);
                 true

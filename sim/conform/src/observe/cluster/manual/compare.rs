@@ -112,6 +112,8 @@ pub fn compare_manual_failovers(
     model: &[ManualFailoverRun],
     coverage: SampleCoverage,
 ) -> Vec<ComparedAspect> {
+    use ValueSetMatchRule::{Equal, Within, WithinWhereAsked};
+
     let runs = ComparedRuns {
         recorded,
         model,
@@ -119,25 +121,14 @@ pub fn compare_manual_failovers(
     };
     // Few requests reach a given node during a given phase, so a sample may lack some answers.
     let (routes, answers) = match coverage {
-        SampleCoverage::OneRun => (
-            ValueSetMatchRule::Within,
-            ValueSetMatchRule::WithinWhereAsked,
-        ),
-        SampleCoverage::UpperBounds => (
-            ValueSetMatchRule::Equal,
-            ValueSetMatchRule::WithinWhereAsked,
-        ),
-        SampleCoverage::All => (ValueSetMatchRule::Equal, ValueSetMatchRule::Equal),
+        SampleCoverage::OneRun => (Within, WithinWhereAsked),
+        SampleCoverage::UpperBounds => (Equal, WithinWhereAsked),
+        SampleCoverage::All => (Equal, Equal),
     };
     let values = |sets: &FactSets| sets.values().map(BTreeSet::len).sum();
     let replies = ManualFailoverRun::answers;
     let mut rows = vec![
-        runs.compare_sets(
-            "facts of the failover",
-            facts,
-            ValueSetMatchRule::Equal,
-            FactSets::len,
-        ),
+        runs.compare_sets("facts of the failover", facts, Equal, FactSets::len),
         runs.compare_sets("ways of writes that A held", held_routes, routes, values),
         runs.compare_sets("answers in each phase", replies, answers, values),
         runs.compare_chains(),

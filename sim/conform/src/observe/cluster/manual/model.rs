@@ -80,9 +80,7 @@ fn millis(at: Time) -> f64 {
 }
 
 fn letter(node: NodeId) -> char {
-    ['a', 'b', 'c', 'd']
-        .get(usize::from(node.0))
-        .map_or('?', |letter| *letter)
+    "abcd".chars().nth(usize::from(node.0)).unwrap_or('?')
 }
 
 fn node_at(addr: Addr) -> char {
